@@ -37,12 +37,12 @@ export class PartitionSearch {
   obstacle: string | undefined;
   /** The time up to which (newest first: down to which) the partition has been read; `undefined` at first. */
   reachedMs: number | undefined;
-  readOffsets = 0;
   heldBytes = 0;
   /** The end of the partition as far as it is known, for a search that follows. */
   knownEnd: Offset;
   private readonly context: PartitionContext;
   private readonly range: OffsetRange;
+  private scannedOffsets = 0;
   private from: Offset;
   private to: Offset;
   private windowFrom: Offset = 0;
@@ -117,6 +117,16 @@ export class PartitionSearch {
     return from < to ? { partition, from, to, top } : undefined;
   }
 
+  /** The offsets that were read, without those that {@link remaining} has again because of their hits. */
+  get readOffsets(): number {
+    const { nextHit } = this;
+    if (nextHit === undefined) return this.scannedOffsets;
+    const again = this.context.isNewestFirst
+      ? diff64(nextHit.offset, this.to) + 1
+      : diff64(this.from, nextHit.offset);
+    return Math.max(0, this.scannedOffsets - again);
+  }
+
   unreadRange(reason: string): UnreadRange {
     const end = this.context.query.follows === true ? this.knownEnd : min64(this.to, this.range.to);
     return {
@@ -173,7 +183,7 @@ export class PartitionSearch {
   }
 
   private endRun(): void {
-    this.readOffsets += diff64(this.position, this.from);
+    this.scannedOffsets += diff64(this.position, this.from);
     this.from = this.position;
     this.reachedMs = this.window.lastMs ?? this.reachedMs;
     this.hold(this.window.hits.reverse());
@@ -194,7 +204,7 @@ export class PartitionSearch {
       offset < this.range.to && keys.get(keyId(key!)) === offset;
     this.hold(this.newerKeys === undefined ? hits : hits.filter(isWanted));
     for (const id of keys.keys()) this.newerKeys!.add(id);
-    this.readOffsets += offsets;
+    this.scannedOffsets += Math.max(0, diff64(min64(this.to, this.range.to), this.windowFrom));
     this.to = this.windowFrom;
     this.reachedMs = firstMs ?? this.reachedMs;
     if (this.isRead) this.newerKeys = undefined;

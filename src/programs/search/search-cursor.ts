@@ -31,12 +31,15 @@ export interface CursorState {
   readonly toTimeMs?: number | undefined;
   /** The search has passed records that it could not read or check, so it can never end as complete. */
   readonly hasGaps?: boolean | undefined;
+  /** The offsets that were hidden from the first search. `ranges` lacks them, also after they have become visible. */
+  readonly unstableOffsets?: number | undefined;
+  readonly waitingOffsets?: number | undefined;
 }
 
 /** A cursor is JSON in base64url. It has no secret and gives no right: it only names offsets and times. */
 export function cursorText(
   { topic, topicId, mode }: CursorOwner,
-  { ranges, unplanned, fromTimeMs, toTimeMs, hasGaps }: CursorState,
+  { ranges, unplanned, fromTimeMs, toTimeMs, hasGaps, unstableOffsets, waitingOffsets }: CursorState,
 ): string {
   const entries = ranges.map(({ partition, from, to, top }) =>
     [partition, from, to, top ?? []].flat().join(':'),
@@ -49,7 +52,9 @@ export function cursorText(
     [...entries, ...unplanned].join(','),
     fromTimeMs,
     toTimeMs,
-    ...(hasGaps === true ? [1] : []),
+    hasGaps === true ? 1 : undefined,
+    unstableOffsets,
+    waitingOffsets,
   ]);
   return Buffer.from(json).toString('base64url');
 }
@@ -60,7 +65,7 @@ export function parseCursor(text: string, owner: CursorOwner): CursorState {
     'The cursor is broken or cut off. Copy all of it, or search again without it.',
   );
   const [version, topic, topicId, mode, entries, ...rest] = fieldsOf(text);
-  const [fromTimeMs, toTimeMs, gaps] = rest.map(field => {
+  const [fromTimeMs, toTimeMs, gaps, unstableOffsets, waitingOffsets] = rest.map(field => {
     if (field !== null && !(Number.isSafeInteger(field) && (field as number) >= 0)) throw broken;
     return (field as number | null) ?? undefined;
   });
@@ -88,7 +93,8 @@ export function parseCursor(text: string, owner: CursorOwner): CursorState {
     if (from === undefined) unplanned.push(partition);
     else ranges.push({ partition, from, to: to!, top });
   }
-  return { ranges, unplanned, fromTimeMs, toTimeMs, hasGaps: gaps === undefined ? undefined : true };
+  const hasGaps = gaps === undefined ? undefined : true;
+  return { ranges, unplanned, fromTimeMs, toTimeMs, hasGaps, unstableOffsets, waitingOffsets };
 }
 
 function fieldsOf(text: string): readonly unknown[] {

@@ -8,6 +8,8 @@ export type SearchEvent = SearchStart | SearchHit | SearchProgress | SearchEnd;
 export interface SearchStart {
   readonly type: 'start';
   readonly partitions: number;
+  /** The number of partitions that are not searched, because their offsets could not be looked up. */
+  readonly unreadPartitions: number;
   /** The offsets to read. Markers and compacted records have offsets too, so there may be fewer records. */
   readonly totalOffsets: number;
   /** How many of them are only in remote storage. */
@@ -27,6 +29,7 @@ export interface SearchHit extends DecodedParts {
 
 export interface SearchCounts {
   readonly totalOffsets: number;
+  /** The offsets that the cursor has passed, so a resumed search counts none of them again. */
   readonly readOffsets: number;
   /** The bytes that were fetched. */
   readonly readBytes: number;
@@ -35,6 +38,8 @@ export interface SearchCounts {
   readonly undecodable: number;
   /** Records to which the expression does not apply, such as records without its field. They are no hits. */
   readonly inapplicable: number;
+  readonly firstUndecodable: RecordProblem | undefined;
+  readonly firstInapplicable: RecordProblem | undefined;
   readonly elapsedMs: number;
 }
 
@@ -45,6 +50,10 @@ export interface SearchProgress extends SearchCounts {
   readonly cursor: string;
   /** In a search that follows: the offsets that open transactions are holding back now. */
   readonly unstableOffsets: number;
+  /** The ranges that the search has had to pass over so far. */
+  readonly unread: readonly UnreadRange[];
+  /** The partitions that have failed for some seconds, and that the search is still trying. */
+  readonly stalled: readonly { readonly partition: number; readonly reason: string }[];
 }
 
 /** Offsets of a partition that a search has not read. */
@@ -76,12 +85,13 @@ export interface SearchEnd extends SearchCounts {
   readonly unread: readonly UnreadRange[];
   /** The search was resumed, and an earlier part has passed records that it could not read or check. */
   readonly hasEarlierGaps: boolean;
-  /** With `onlyCommitted`: the offsets from the first open transaction of each partition on, which are not searched. */
+  /**
+   * With `onlyCommitted`: the offsets from the first open transaction of each partition on, when the search began. They
+   * are not searched, also not with the cursor.
+   */
   readonly unstableOffsets: number;
   /** The offsets that `delivery.delay.ms` hid when the search began. They are not searched. */
   readonly waitingOffsets: number;
-  readonly firstUndecodable: RecordProblem | undefined;
-  readonly firstInapplicable: RecordProblem | undefined;
   /** Continues with the records that are left; `undefined` if another attempt would find nothing more. */
   readonly cursor: string | undefined;
 }

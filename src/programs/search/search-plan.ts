@@ -59,14 +59,18 @@ export async function planSearch(
   const retried = new Set(cursor?.unplanned);
   const partitions = partitionsOf(query, count, decoder);
 
+  /** Whether this search fixes the end of the partition, and so must count the offsets that are hidden behind it. */
+  const fixesEnd = (partition: number): boolean =>
+    !follows && (cursor === undefined || retried.has(partition));
+
+  const offsets = new OffsetLookup(client, query);
   // The high watermarks come before the stable ends, so that a new record does not look like an open transaction.
-  const watermarks = await new OffsetLookup(client, { topic, onlyCommitted: false }).at(
-    query.onlyCommitted !== false && !follows ? partitions : [],
+  const watermarks = await offsets.at(
+    query.onlyCommitted === false ? [] : partitions.filter(fixesEnd),
     LATEST,
-    { waitMs: 0, ignoresDelay: true },
+    { ignoresDelay: true, onlyCommitted: false },
   );
   // The ends come before the starts: a record that arrives between two look-ups must lie behind the end.
-  const offsets = new OffsetLookup(client, query);
   let undelayedEnds = await offsets.at(partitions, LATEST, { ignoresDelay: true });
   for (let waitedMs = 0; waitedMs < TRANSACTION_PATIENCE_MS; waitedMs += STABLE_POLL_MS) {
     if (offsetsBetween(undelayedEnds, watermarks, query) === 0) break;
@@ -105,17 +109,24 @@ export async function planSearch(
     else ranges.push(rangeOf(partition));
   }
   const offsetsBelow = (limits: ReadonlyMap<number, Offset> | undefined): number =>
-    ranges.reduce((sum, { partition, from, to, top = to }) => {
-      const limit = limits === undefined ? top : min64(top, limits.get(partition) ?? 0);
+    ranges.reduce((sum, { partition, from, to }) => {
+      const limit = limits === undefined ? to : min64(to, limits.get(partition) ?? 0);
       return sum + Math.max(0, diff64(limit, from));
     }, 0);
+  // A later run plans these partitions, and counts their hidden offsets then.
+  for (const partition of unplanned.keys()) watermarks.delete(partition);
+  const fixedEnds = new Map(
+    [...ends].filter(([partition]) => fixesEnd(partition) && !unplanned.has(partition)),
+  );
   const start: SearchStart = {
     type: 'start',
     partitions: partitions.length,
+    unreadPartitions: unplanned.size,
     totalOffsets: offsetsBelow(follows ? ends : undefined),
     remoteOffsets: offsetsBelow(localStarts),
-    unstableOffsets: offsetsBetween(undelayedEnds, watermarks, query),
-    waitingOffsets: follows ? 0 : await waitingIn(client, query, ends, undelayedEnds),
+    unstableOffsets: (cursor?.unstableOffsets ?? 0) + offsetsBetween(undelayedEnds, watermarks, query),
+    waitingOffsets:
+      (cursor?.waitingOffsets ?? 0) + (await waitingIn(client, query, fixedEnds, undelayedEnds)),
     followCursor: cursorText(
       { ...owner, mode: 'follow' },
       {
@@ -206,7 +217,7 @@ function partitionsOf(query: SearchQuery, count: number, decoder: RecordDecoder)
   return chosen.filter(partition => partition === own);
 }
 
-/** Looks up offsets, and collects the reasons of the partitions that fail. */
+/** Looks up offsets, and collects the reasons of the partitions that fail. It does not ask for these again. */
 class OffsetLookup {
   readonly failures = new Map<number, string>();
   private readonly client: ClusterClient;
@@ -219,13 +230,14 @@ class OffsetLookup {
 
   /** An offset is -1 if no record is at or after the time. Without `timestamp`, nothing is looked up. */
   async at(
-    partitions: readonly number[],
+    wanted: readonly number[],
     timestamp: number | undefined,
-    { waitMs = LEADER_WAIT_MS, ignoresDelay = false } = {},
+    { waitMs = LEADER_WAIT_MS, ignoresDelay = false, onlyCommitted = this.query.onlyCommitted ?? true } = {},
   ): Promise<Map<number, Offset>> {
+    const partitions = wanted.filter(partition => !this.failures.has(partition));
     const offsets = new Map<number, Offset>();
     if (timestamp === undefined || partitions.length === 0) return offsets;
-    const { topic, onlyCommitted = true } = this.query;
+    const { topic } = this.query;
     const queries = partitions.map(partition => ({ topic, partition, timestamp }));
     const found = await listOffsets(this.client, queries, { onlyCommitted, ignoresDelay, waitMs });
     for (const partition of partitions) {

@@ -106,9 +106,12 @@ export class SearchRun {
   }
 
   private isAwaited(partition: PartitionSearch): boolean {
+    return !partition.isRead && !partition.isAtKnownEnd && !this.isStuck(partition);
+  }
+
+  private isStuck(partition: PartitionSearch): boolean {
     const stall = this.fetcher.stalls.get(partition);
-    const isStuck = stall !== undefined && this.clock.monotonicMs() - stall.sinceMs > STALL_PATIENCE_MS;
-    return !partition.isRead && !partition.isAtKnownEnd && !isStuck;
+    return stall !== undefined && this.clock.monotonicMs() - stall.sinceMs > STALL_PATIENCE_MS;
   }
 
   /** The partitions to fetch for. The partition that is furthest behind holds back the hits, and comes first. */
@@ -149,13 +152,15 @@ export class SearchRun {
       hits: this.hits,
       undecodable: undecodable.count,
       inapplicable: inapplicable.count,
+      firstUndecodable: undecodable.first,
+      firstInapplicable: inapplicable.first,
       elapsedMs: Math.round(this.clock.monotonicMs() - this.startedMs),
     };
   }
 
   private cursor(): string {
     const ranges = this.partitions.flatMap(each => each.remaining ?? []);
-    const { owner, unplanned, query } = this.plan;
+    const { owner, unplanned, query, start } = this.plan;
     const { fromTimeMs, toTimeMs } = query;
     return cursorText(owner, {
       ranges,
@@ -163,6 +168,8 @@ export class SearchRun {
       fromTimeMs,
       toTimeMs,
       hasGaps: this.hasGaps,
+      unstableOffsets: start.unstableOffsets,
+      waitingOffsets: start.waitingOffsets,
     });
   }
 
@@ -170,7 +177,11 @@ export class SearchRun {
     // The cursor of many partitions is long, so it comes less often.
     this.progressAtMs = this.clock.monotonicMs() + Math.max(PROGRESS_MS, this.partitions.length / 5);
     const unstableOffsets = this.fetcher.heldBack.partitions.reduce((sum, each) => sum + each.heldOffsets, 0);
-    return { type: 'progress', ...this.counts(), cursor: this.cursor(), unstableOffsets };
+    const stalled = [...this.fetcher.stalls]
+      .filter(([each]) => !each.isRead && this.isStuck(each))
+      .map(([{ partition }, { reason }]) => ({ partition, reason }));
+    const unread = [...this.context.problems.unread];
+    return { type: 'progress', ...this.counts(), cursor: this.cursor(), unstableOffsets, unread, stalled };
   }
 
   private end(): SearchEnd {
@@ -202,8 +213,6 @@ export class SearchRun {
       hasEarlierGaps: this.plan.hasEarlierGaps,
       unstableOffsets,
       waitingOffsets,
-      firstUndecodable: problems.undecodable.first,
-      firstInapplicable: problems.inapplicable.first,
       cursor: isResumable ? this.cursor() : undefined,
     };
   }

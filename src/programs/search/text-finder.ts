@@ -61,6 +61,20 @@ export class TextFinder {
     };
   }
 
+  /** Cuts a shown text around the first place of the text, in any spelling; `undefined` if it has no such place. */
+  splitAtMatch(shown: string): [before: string, match: string, after: string] | undefined {
+    const bytes = Buffer.from(shown);
+    this.anySpelling.lastIndex = 0;
+    const found = this.anySpelling.exec(bytes.toString('latin1'));
+    if (found === null) return undefined;
+    const [start, end] = [found.index, found.index + found[0].length];
+    return [
+      bytes.toString('utf8', 0, start),
+      bytes.toString('utf8', start, end),
+      bytes.toString('utf8', end),
+    ];
+  }
+
   isInBytes(bytes: Buffer | null): boolean {
     return bytes !== null && this.literal(bytes);
   }

@@ -6,7 +6,7 @@ import type { ClusterClient } from '../../../../common/client/cluster/cluster-cl
 import { jsonLine } from '../../../../common/client/consumer/json-line.ts';
 import { shownText } from '../../../decoding/decoded.ts';
 import { search } from '../../../search/search.ts';
-import type { SearchEnd, SearchEvent } from '../../../search/search-events.ts';
+import type { SearchEnd, SearchEvent, SearchProgress } from '../../../search/search-events.ts';
 import { isNewestFirst, type SearchQuery } from '../../../search/search-query.ts';
 import { command, type CommandArguments } from '../../frame/command.ts';
 import { INCOMPLETE } from '../../frame/exit-codes.ts';
@@ -16,8 +16,8 @@ import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { decodedFormat, decodedJsonLine, type DecodedLine } from './decoded-lines.ts';
 import { DECODER_OPTIONS, FORMAT_OPTIONS, loadDecoders } from './decoder-options.ts';
-import { heldBackText, ISOLATION_OPTIONS, readsOnlyCommitted } from './isolation-options.ts';
-import { endLines, progressLine, startLines } from './search-report.ts';
+import { ISOLATION_OPTIONS, readsOnlyCommitted } from './isolation-options.ts';
+import { endLines, followWarnings, progressLine, startLines } from './search-report.ts';
 
 const PROGRESS_MS = 2_000;
 const WRITE_BYTES = 64 * 1024;
@@ -117,12 +117,12 @@ async function refuseSecondTopic(client: ClusterClient, { topic, text }: SearchA
 }
 
 function isAsWanted(
-  { outcome, unread, undecodable, hasEarlierGaps, unstableOffsets, hits }: SearchEnd,
+  { outcome, unread, undecodable, hasEarlierGaps, unstableOffsets, waitingOffsets, hits }: SearchEnd,
   query: SearchQuery,
 ): boolean {
   const { limit, follows } = query;
-  // The newest hits may be among the records that an open transaction holds back.
-  if (unstableOffsets > 0 && isNewestFirst(query)) return false;
+  // The newest hits may be among the records that an open transaction or a delay holds back.
+  if (unstableOffsets + waitingOffsets > 0 && isNewestFirst(query)) return false;
   return (
     unread.length === 0 &&
     undecodable === 0 &&
@@ -200,18 +200,26 @@ function lineOf({ json, raw, format }: SearchArguments): DecodedLine {
 /** Prints all events but hits to the standard error output, so that the standard output has only records. */
 function reporter(context: ToolContext, { json, follow }: SearchArguments): (event: SearchEvent) => void {
   let nextMs = PROGRESS_MS;
+  const warned = new Set<string>();
+  /** A search that follows has no progress to show. It gives each warning once. */
+  const linesOf = (event: SearchProgress): string[] => {
+    if (event.elapsedMs < nextMs) return [];
+    nextMs = event.elapsedMs + PROGRESS_MS;
+    if (!follow) return [progressLine(event)];
+    const warnings = [...followWarnings(event)].filter(([subject]) => !warned.has(subject));
+    for (const [subject] of warnings) warned.add(subject);
+    return warnings.map(([, line]) => line);
+  };
   return event => {
     if (event.type === 'hit') return;
-    if (event.type === 'progress') {
-      // A search that follows has no progress to show. It says once that an open transaction holds it up.
-      if (event.elapsedMs < nextMs || (follow && event.unstableOffsets === 0)) return;
-      nextMs = follow ? Number.POSITIVE_INFINITY : event.elapsedMs + PROGRESS_MS;
-    }
-    if (json)
+    const lines =
+      event.type === 'progress'
+        ? linesOf(event)
+        : event.type === 'start'
+          ? startLines(event)
+          : endLines(event);
+    if (!json) for (const line of lines) context.complain(line);
+    else if (event.type !== 'progress' || lines.length > 0)
       context.complain(JSON.stringify(event, (_, each) => (typeof each === 'bigint' ? String(each) : each)));
-    else if (event.type === 'progress')
-      context.complain(follow ? heldBackText(event.unstableOffsets) : progressLine(event));
-    else
-      for (const line of event.type === 'start' ? startLines(event) : endLines(event)) context.complain(line);
   };
 }

@@ -67,6 +67,21 @@ test.each([
   expect(complaints.filter(text => text.includes('holds back 2 offsets'))).toHaveLength(1);
 });
 
+test('search --follow says that it could not check a record', async () => {
+  const { site } = await bank();
+  await site.must('topic create readings');
+  await site.must('produce readings {"level":');
+  const complaints: string[] = [];
+  const line = 'search readings --follow --from 0 -n 1 --where value.level>5';
+  const running = runTool([...line.split(' '), '-b', site.cluster.bootstrapServers], {
+    complain: text => void complaints.push(text),
+  });
+  await until('the command warns', () => complaints.length > 0);
+  expect(complaints).toEqual([expect.stringContaining('1 record could not be checked')]);
+  await site.must('produce readings {"level":7}');
+  expect((await running).exitCode).toBe(2);
+});
+
 test('consume names the records that were deleted before it, and repeats none of a shorter partition', async () => {
   const site = await ClusterWithClients.start({ topics: { log: 2 } });
   await site.must('produce log a b c d -p 0');
