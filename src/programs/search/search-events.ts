@@ -50,6 +50,8 @@ export interface SearchProgress extends SearchCounts {
   readonly cursor: string;
   /** In a search that follows: the offsets that open transactions are holding back now. */
   readonly unstableOffsets: number;
+  /** In a search that follows: the offsets that `delivery.delay.ms` was hiding at most some seconds ago. */
+  readonly waitingOffsets: number;
   /** The ranges that the search has had to pass over so far. */
   readonly unread: readonly UnreadRange[];
   /** The partitions that have failed for some seconds, and that the search is still trying. */

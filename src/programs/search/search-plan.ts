@@ -146,6 +146,17 @@ export async function planSearch(
   };
 }
 
+/** Counts the offsets that a delay hides now, in those of `partitions` that have a leader. */
+export async function waitingNow(
+  client: ClusterClient,
+  query: SearchQuery,
+  partitions: readonly number[],
+): Promise<number> {
+  const offsets = new OffsetLookup(client, query);
+  const undelayedEnds = await offsets.at(partitions, LATEST, { waitMs: 0, ignoresDelay: true });
+  return offsetsBetween(await offsets.at(partitions, LATEST, { waitMs: 0 }), undelayedEnds, query);
+}
+
 /** Counts the delayed offsets that may be hits. None is, if a due record is already too new for the query. */
 async function waitingIn(
   client: ClusterClient,

@@ -8,7 +8,7 @@ import { type PartitionContext, PartitionSearch } from './partition-search.ts';
 import { cursorText } from './search-cursor.ts';
 import type { SearchCounts, SearchEnd, SearchEvent, SearchProgress } from './search-events.ts';
 import { SearchFetcher } from './search-fetcher.ts';
-import type { SearchPlan } from './search-plan.ts';
+import { type SearchPlan, waitingNow } from './search-plan.ts';
 import { isNewestFirst } from './search-query.ts';
 import { Problems } from './tally.ts';
 
@@ -19,11 +19,14 @@ const HELD_BYTES = 16 * 1024 * 1024;
 const HELD_BYTES_MAX = 4 * HELD_BYTES;
 /** How long a partition that cannot be read holds back the hits of the others. */
 const STALL_PATIENCE_MS = 3_000;
+/** How often a search that follows looks for delayed records, of which a Fetch response does not tell. */
+const WAITING_LOOK_MS = 2_000;
 const FIRST_WINDOW_OFFSETS_MAX = 256;
 const KEYS_MAX = 2_000_000;
 
 /** One search from its plan to its end. It works only while its events are asked for. */
 export class SearchRun {
+  private readonly client: ClusterClient;
   private readonly clock: Clock;
   private readonly context: PartitionContext;
   private readonly decoder: RecordDecoder;
@@ -33,12 +36,15 @@ export class SearchRun {
   private readonly startedMs: number;
   private progressAtMs: number;
   private hits = 0;
+  private waitingOffsets = 0;
+  private waitingLookAtMs = 0;
 
   constructor(client: ClusterClient, context: ScanContext, decoder: RecordDecoder, plan: SearchPlan) {
     const { query } = context;
     const count = Math.max(1, plan.ranges.length);
     const heldBytesMax = HELD_BYTES / count;
     const share = Math.ceil((2 * (query.limit ?? Number.POSITIVE_INFINITY)) / count);
+    this.client = client;
     this.clock = client.runtime.clock;
     this.context = {
       ...context,
@@ -91,6 +97,8 @@ export class SearchRun {
       }
       if (isLast || this.isStopped) break;
       this.addNewPartitions();
+      if (this.context.query.follows === true && this.clock.monotonicMs() >= this.waitingLookAtMs)
+        void this.lookForWaiting();
       this.fetcher.send(this.wanted());
       await this.fetcher.receive(this.hitsWanted);
       this.limitKeys();
@@ -132,6 +140,14 @@ export class SearchRun {
     for (let partition = this.partitions.length; partition < this.fetcher.partitionCount; partition++) {
       this.partitions.push(new PartitionSearch(this.context, { partition, from: 0, to: INT64_MAX }, 0));
     }
+  }
+
+  private async lookForWaiting(): Promise<void> {
+    this.waitingLookAtMs = Number.POSITIVE_INFINITY;
+    const partitions = this.partitions.map(({ partition }) => partition);
+    // If the brokers do not answer, the fetches fail too, and their errors are reported.
+    this.waitingOffsets = await waitingNow(this.client, this.context.query, partitions).catch(() => 0);
+    this.waitingLookAtMs = this.clock.monotonicMs() + WAITING_LOOK_MS;
   }
 
   private limitKeys(): void {
@@ -181,7 +197,15 @@ export class SearchRun {
       .filter(([each]) => !each.isRead && this.isStuck(each))
       .map(([{ partition }, { reason }]) => ({ partition, reason }));
     const unread = [...this.context.problems.unread];
-    return { type: 'progress', ...this.counts(), cursor: this.cursor(), unstableOffsets, unread, stalled };
+    return {
+      type: 'progress',
+      ...this.counts(),
+      cursor: this.cursor(),
+      unstableOffsets,
+      waitingOffsets: this.waitingOffsets,
+      unread,
+      stalled,
+    };
   }
 
   private end(): SearchEnd {

@@ -30,9 +30,14 @@ export function progressLine({ readOffsets, totalOffsets, readBytes, hits }: Sea
 
 /** The warnings of a search that follows, by their subject. */
 export function followWarnings(progress: SearchProgress): Map<string, string> {
-  const { unstableOffsets, undecodable, firstUndecodable, unread, stalled } = progress;
+  const { unstableOffsets, waitingOffsets, undecodable, firstUndecodable, unread, stalled } = progress;
   const warnings = new Map<string, string>();
   if (unstableOffsets > 0) warnings.set('transaction', heldBackText(unstableOffsets));
+  if (waitingOffsets > 0)
+    warnings.set(
+      'delay',
+      `Not searched yet: ${counted(waitingOffsets, 'record')} waiting for delivery.delay.ms.`,
+    );
   if (firstUndecodable !== undefined)
     warnings.set('undecodable', uncheckedLine(undecodable, firstUndecodable));
   for (const line of unread.slice(0, RANGES_SHOWN_MAX).map(unreadLine)) warnings.set(line, line);
