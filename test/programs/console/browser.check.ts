@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   type StartedTarget,
   startTarget,
@@ -199,6 +199,58 @@ describe('the pages', () => {
     await tab.link('Quotas').click();
     await tab.sees('user frieda producer_byte_rate 1.0 MiB/s');
     await tab.inspect();
+  });
+
+  test('on a phone, every link, button and field of the wide page can be reached', async () => {
+    const phone = { width: 375, height: 700 };
+    const wide = tab.page.viewportSize()!;
+    // A control counts if it is on top at its own place, once it has been scrolled into view.
+    const reachable = (): Promise<string[]> =>
+      tab.page.evaluate(`[...document.querySelectorAll('a:not(.skip), button, input, select, textarea, summary')]
+        .filter(control => {
+          control.scrollIntoView({ block: 'center', inline: 'center' });
+          const [box] = control.getClientRects();
+          return box && control.contains(document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2));
+        })
+        .map(control => control.ariaLabel ?? (control.name || control.textContent.trim()))`);
+    onTestFinished(() => tab.page.setViewportSize(wide));
+    for (const [path, query, text] of [
+      ['/', {}, 'archive 540'],
+      ['/broker', { id: '1' }, 'auto.create.topics.enable'],
+      ['/topics', {}, 'orders In sync'],
+      ['/topic', { name: 'orders.dlq', open: '0-0' }, 'Dead letter of'],
+      ['/topic', { name: 'payments', tab: 'partitions' }, 'Open transaction'],
+      ['/topic', { name: 'orders', tab: 'groups' }, 'billing'],
+      ['/topic', { name: 'orders', tab: 'config' }, 'retention.ms'],
+      ['/record', { topic: 'orders', partition: '0', offset: '0' }, 'order-48000'],
+      ['/search', { topic: 'orders', text: 'order-48007' }, 'Complete'],
+      ['/groups', {}, 'billing'],
+      ['/group', { id: 'archive' }, 'Skip a record'],
+      ['/group', { id: 'billing', tab: 'topics' }, 'orders-0 is'],
+      ['/group', { id: 'billing', tab: 'members' }, 'orders 0–2'],
+      ['/schemas', {}, 'Schemas'],
+      ['/transactions', {}, 'payouts-1'],
+      ['/access', {}, 'User:frieda'],
+      ['/access', { tab: 'users' }, 'SCRAM-SHA-512'],
+      ['/access', { tab: 'quotas' }, 'producer_byte_rate'],
+    ] as const) {
+      await tab.page.setViewportSize(wide);
+      await tab.go(path, query);
+      await tab.sees(text);
+      await expect.poll(() => tab.page.locator('.loading').count()).toBe(0);
+      const wanted = await reachable();
+      await tab.page.setViewportSize(phone);
+      // The buttons of a row need no further step.
+      expect.soft(await tab.page.locator('tbody button:not(:visible)').allTextContents(), path).toEqual([]);
+      for (const box of await tab.field('All columns').all()) await box.check();
+      const found = new Set(await reachable());
+      expect
+        .soft(
+          wanted.filter(name => !found.has(name)),
+          tab.page.url(),
+        )
+        .toEqual([]);
+    }
   });
 
   test('an address that names nothing says so', async () => {

@@ -86,7 +86,7 @@ export function Shell({ user, bootstrap, version, formats, readOnly, logOut }: S
         <div class="row">
           ${iconButton('theme', 'Switch between light and dark', switchTheme)}
           ${button('UTC', toggleUtc, { kind: 'quiet', pressed: isUtc() })}
-          <span class="wide">${iconButton('keyboard', 'Keyboard shortcuts', () => setDialog(shortcutsDialog()))}</span>
+          ${iconButton('keyboard', 'Keyboard shortcuts', () => setDialog(shortcutsDialog()))}
           ${iconButton('leave', 'Log out', logOut)}
         </div>
       </div>

@@ -6,9 +6,9 @@ export interface Column<Row, Sort extends string = never> {
   readonly cell: (row: Row) => View;
   /** `number` stands on the right, and `text` may take several lines. */
   readonly kind?: 'number' | 'text';
-  /** Shown only in a wide window. */
+  /** A narrow window shows the column only on request. If it is also `untitled`, it stands below the row instead. */
   readonly wide?: boolean;
-  /** The title is only for screen readers. */
+  /** The title is only for screen readers, as for a column of buttons. */
   readonly untitled?: boolean;
   readonly sort?: Sort;
 }
@@ -38,20 +38,30 @@ export function table<Row, Sort extends string = never>(
   order?: Order<Sort>,
 ): View {
   const cells = (row: Row): View =>
-    columns.map(
-      column => html`<td class=${classes(column.kind, column.wide && 'wide')}>${column.cell(row)}</td>`,
-    );
+    columns.map(column => html`<td class=${classesOf(column)}>${column.cell(row)}</td>`);
+  const switchOfColumns =
+    columns.some(({ wide, untitled }) => wide && !untitled) &&
+    html`<label class="check all-columns"><input type="checkbox" />All columns</label>`;
   return html`<div class="scroller">
     <table aria-label=${label}>
       <thead><tr>${columns.map(column => header(column, order))}</tr></thead>
       <tbody onClick=${clickRow}>${rows.map(row => html`<tr>${cells(row)}</tr>`)}</tbody>
     </table>
+    ${switchOfColumns}
   </div>`;
+}
+
+function classesOf({
+  kind,
+  wide,
+  untitled,
+}: Pick<Column<never>, 'kind' | 'wide' | 'untitled'>): string | undefined {
+  return classes(kind, wide && (untitled ? 'below' : 'wide'));
 }
 
 function header<Row, Sort extends string>(column: Column<Row, Sort>, order: Order<Sort> | undefined): View {
   const { title, kind, sort } = column;
-  const names = classes(kind, column.wide && 'wide');
+  const names = classesOf(column);
   if (sort === undefined || order === undefined) {
     return html`<th class=${names}><span class=${classes(column.untitled && 'unseen')}>${title}</span></th>`;
   }
