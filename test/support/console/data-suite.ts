@@ -237,20 +237,23 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       expect(seen).toEqual(['between', 'new']);
     });
 
-    test('that come live faster than a page can show them are counted', async () => {
+    test('that come live faster than a page can show them are counted, and the newest are sent', async () => {
       const topic = 'flooded';
       await makeTopic(client, topic);
-      const seen = { shown: 0, skipped: 0 };
+      const records = Array.from({ length: 1_000 }, (_, n) => ({ value: `${n}` }));
+      const seen = { shown: 0, skipped: 0, last: '' };
       const lines = api.lines('POST /api/live', { topic });
       await lines.next();
-      await api.call('POST /api/produce', { topic, records: Array(1_000).fill({ value: 'x' }) });
+      await api.call('POST /api/produce', { topic, records });
       for await (const line of lines) {
         if (line.type === 'record') seen.shown++;
+        if (line.type === 'record') seen.last = line.record.value!.text;
         if (line.type === 'skipped') seen.skipped += line.records;
         if (seen.shown + seen.skipped >= 1_000) break;
       }
       expect(seen.shown + seen.skipped).toBe(1_000);
       expect(seen.skipped).toBeGreaterThan(0);
+      expect(seen.last).toBe('999');
     });
 
     test('that cannot be decoded make a search incomplete, and an export says so', async () => {
@@ -666,12 +669,12 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
         refused: [{ index: 1, reason: expect.stringContaining('an open transaction holds it back') }],
       });
       expect(committed.end.notes).toEqual([
-        expect.stringContaining('An open transaction holds back 1 offset.'),
+        expect.stringContaining('An open transaction holds back 1 offset,'),
       ]);
       const file = await api.send('GET /api/export', { search: JSON.stringify({ topic }), format: 'jsonl' });
       expect(file.headers['content-disposition']).toContain(`${topic}-incomplete.jsonl`);
       expect(file.body.toString()).toMatch(
-        /\n\{"incomplete":\["An open transaction holds back 1 offset\..*\n$/,
+        /\n\{"incomplete":\["An open transaction holds back 1 offset,.*\n$/,
       );
       const states = await searched(api, { topic: '__transaction_state', text: '"marker-writer"' });
       expect(states.records[0]?.value).toMatchObject({

@@ -61,6 +61,22 @@ export interface SearchProgress {
   cursor: string | null;
 }
 
+/** The records that a search or a live view could not read or check. */
+export interface Gaps {
+  /** Ranges that could not be read; `to` is exclusive. Both are 0 if the partition's offsets are unknown. */
+  unread: { partition: number; from: Long; to: Long; reason: string }[];
+  /** Sentences on undecodable records, records that do not fit `where`, earlier gaps, delays and open transactions. */
+  notes: string[];
+}
+
+/** The state of a live view since its start. */
+export interface LiveProgress extends Gaps {
+  /** The offsets that have been checked. */
+  done: number;
+  /** False if hits may be missing: records could not be read or decoded, or wait for their delay. */
+  isWhole: boolean;
+}
+
 /** The last line is `end` or `error`. A stream without one was broken off: resume with the last cursor. */
 export type SearchLine =
   | { type: 'record'; record: ShownRecord }
@@ -69,18 +85,18 @@ export type SearchLine =
   | ({
       type: 'end';
       outcome: 'complete' | 'stopped' | 'incomplete';
-      /** Ranges that could not be read; `to` is exclusive. Both are 0 if the partition's offsets are unknown. */
-      unread: { partition: number; from: Long; to: Long; reason: string }[];
-      /** Sentences on undecodable records, records that do not fit `where`, earlier gaps, delays and open transactions. */
-      notes: string[];
-    } & SearchProgress)
+    } & SearchProgress &
+      Gaps)
   | { type: 'error'; error: Problem };
 
-/** The first line is `waiting`, which comes again while nothing arrives. `skipped`: more came than a page can show. */
+/** The first line is `waiting`, which comes again while nothing arrives. */
 export type LiveLine =
   | { type: 'record'; record: ShownRecord }
   | { type: 'waiting' }
+  /** More hits came than a page can show. The newest of them follow this line, and `records` counts the others. */
   | { type: 'skipped'; records: number }
+  /** Comes when it has changed. */
+  | ({ type: 'progress' } & LiveProgress)
   /** The number of offsets that open transactions hold back has changed. */
   | { type: 'held'; offsets: number }
   | { type: 'error'; error: Problem };
@@ -114,6 +130,8 @@ export interface ShownBytes {
   bytes: number;
   /** `text` is only the beginning: 2,000 characters in a list. */
   cut: boolean;
+  /** In a list: the place of the search's text, with the characters around it. It may lie behind the end of `text`. */
+  match?: { before: string; text: string; after: string };
   /** The schema that has decoded the bytes, as `shop.Order (id 7)`. */
   schema: string | null;
   /** Why the wanted format has failed. */

@@ -58,9 +58,10 @@ export async function exportRecords(
 ): Promise<Download> {
   const request = searchRequest(parseJson(search, 'search'), 'search');
   const events = searchEvents(call, request);
-  const { unstableOffsets, waitingOffsets } = (await events.next()).value as SearchStart;
+  const { unstableOffsets, waitingOffsets, unreadPartitions } = (await events.next()).value as SearchStart;
+  const isIncomplete = unstableOffsets + waitingOffsets + unreadPartitions > 0;
   return {
-    fileName: `${request.topic}${unstableOffsets + waitingOffsets > 0 ? '-incomplete' : ''}.${format}`,
+    fileName: `${request.topic}${isIncomplete ? '-incomplete' : ''}.${format}`,
     contentType: FORMATS[format].contentType,
     body: partsOf(events, FORMATS[format], request.limit),
   };
@@ -120,19 +121,14 @@ function csvLine({ record, key, value }: SearchHit): string {
 }
 
 /**
- * Quotes a cell. An apostrophe keeps a spreadsheet from running text as a formula, and from changing the digits of
- * a number. A spreadsheet that splits at semicolons or tabs ignores the quotes, so a cell can also begin behind one of
- * those, or behind a line end.
+ * Quotes a cell (RFC 4180). An apostrophe before it keeps a spreadsheet from running text as a formula, and from
+ * changing the digits of a number. Nothing inside a value is changed.
  */
 export function csvCell(text: string): string {
   if (/^-?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(text)) {
     const isKept = !/^-?0\d|e/i.test(text) && text.replace(/\D/g, '').length <= DIGITS_MAX;
     return `"${isKept ? '' : "'"}${text}"`;
   }
-  const isFormula = /^[\t\r\n]|^[\s\p{Cc}]*[=+\-@\uff1d\uff0b\uff0d\uff20]/u.test(text);
-  const guarded = text.replace(
-    /([;\t\r\n][\s\p{Cc}"]*)([=+\-@\uff1d\uff0b\uff0d\uff20]?)/gu,
-    (whole, separator: string, sign: string) => (sign === '' ? whole : `${separator}'${sign}`),
-  );
-  return `"${isFormula ? "'" : ''}${guarded.replaceAll('"', '""')}"`;
+  const isFormula = /^[\s\p{Cc}]*[=+\-@\uff1d\uff0b\uff0d\uff20]/u.test(text);
+  return `"${isFormula ? "'" : ''}${text.replaceAll('"', '""')}"`;
 }

@@ -6,11 +6,17 @@ import type {
   SearchEnd,
   SearchEvent,
   SearchHit,
+  SearchProgress as Progress,
+  UnreadRange,
 } from '../../search/search-events.ts';
 import type { SearchQuery } from '../../search/search-query.ts';
+import { TextFinder } from '../../search/text-finder.ts';
 import type {
   Formats,
+  Gaps,
   LiveLine,
+  LiveProgress,
+  RecordFilter,
   RecordPlace,
   Routes,
   SearchLine,
@@ -22,13 +28,13 @@ import type {
 import { counted, ProblemError } from '../problem.ts';
 import type { Call, Download } from '../route.ts';
 import type { UserSession } from '../user-session.ts';
+import { LIVE_HITS_MAX, NewestHits } from './newest-hits.ts';
 import { fieldsOf } from './record-fields.ts';
 import { IN_LIST, shownRecord, WHOLE } from './shown-record.ts';
 
 const HITS = 100;
 const EARLIER_GAPS = 'Before the search was resumed, it passed records that it could not read or check.';
-/** A live view gets at most so many records in a period, and a line in each period. */
-const LIVE_RECORDS_MAX = 200;
+/** A live view gets at most {@link LIVE_HITS_MAX} records in a period on average, and a line in each period. */
 const LIVE_PERIOD_MS = 1_000;
 
 /** Runs a search on connections of its own. It ends when the browser has gone, or the session has ended. */
@@ -66,11 +72,23 @@ export async function* searchEvents(
   yield* search(session.streamClient(signal), decoders, query, signal);
 }
 
-function listed(hit: SearchHit, { fields }: WithFields): ShownRecord {
-  return { ...shownRecord(hit, IN_LIST), ...(fields && { fields: fieldsOf(hit) }) };
+/** Returns the function that makes a line of each hit of `request`. */
+function lineMaker({ text, ignoreCase = false, fields }: RecordFilter & WithFields) {
+  let finder: TextFinder | undefined;
+  return (hit: SearchHit): { type: 'record'; record: ShownRecord } => {
+    // The search has checked the length of the text by now.
+    if (text) finder ??= new TextFinder(text, ignoreCase);
+    const record = { ...shownRecord(hit, IN_LIST, finder), ...(fields && { fields: fieldsOf(hit) }) };
+    return { type: 'record', record };
+  };
+}
+
+function shownRange({ partition, fromOffset, toOffset, reason }: UnreadRange): Gaps['unread'][number] {
+  return { partition, from: String(fromOffset), to: String(add64(toOffset, 1)), reason };
 }
 
 export async function* searchLines(call: Call, request: SearchRequest): AsyncGenerator<SearchLine> {
+  const lineOf = lineMaker(request);
   let remote = 0;
   const progressOf = (counts: SearchCounts, cursor: string | undefined): SearchProgress => ({
     done: counts.readOffsets,
@@ -83,7 +101,7 @@ export async function* searchLines(call: Call, request: SearchRequest): AsyncGen
   });
   for await (const event of searchEvents(call, { limit: HITS, ...request })) {
     if (event.type === 'hit') {
-      yield { type: 'record', record: listed(event, request) };
+      yield lineOf(event);
     } else if (event.type === 'start') {
       remote = event.remoteOffsets;
       const counts = { done: 0, total: event.totalOffsets, remote, bytes: 0, hits: 0, undecodable: 0 };
@@ -95,16 +113,8 @@ export async function* searchLines(call: Call, request: SearchRequest): AsyncGen
         type: 'end',
         ...progressOf(event, event.cursor),
         outcome: event.outcome,
-        unread: event.unread.map(({ partition, fromOffset, toOffset, reason }) => ({
-          partition,
-          from: String(fromOffset),
-          to: String(add64(toOffset, 1)),
-          reason,
-        })),
-        notes: [
-          ...gapNotes(event),
-          ...noteOn(event.inapplicable, 'did not fit the expression', event.firstInapplicable),
-        ],
+        unread: event.unread.map(shownRange),
+        notes: [...gapNotes(event), ...misfitNote(event)],
       };
     }
   }
@@ -118,7 +128,7 @@ export function gapNotes({
   unstableOffsets,
   waitingOffsets,
 }: SearchEnd): string[] {
-  const held = `An open transaction holds back ${counted(unstableOffsets, 'offset')}.`;
+  const held = `An open transaction holds back ${counted(unstableOffsets, 'offset')}, as of the start of the search.`;
   return [
     ...noteOn(undecodable, 'could not be decoded', firstUndecodable),
     ...(waitingOffsets > 0
@@ -127,8 +137,12 @@ export function gapNotes({
         ]
       : []),
     ...(hasEarlierGaps ? [EARLIER_GAPS] : []),
-    ...(unstableOffsets > 0 ? [`${held} Only a search that includes open transactions reads that far.`] : []),
+    ...(unstableOffsets > 0 ? [`${held} Search again when it has ended, or include open transactions.`] : []),
   ];
+}
+
+function misfitNote({ inapplicable, firstInapplicable }: SearchCounts): string[] {
+  return noteOn(inapplicable, 'did not fit the expression', firstInapplicable);
 }
 
 export function noteOn(count: number, what: string, first: RecordProblem | undefined): string[] {
@@ -143,27 +157,58 @@ export async function* liveLines(
   request: Routes['POST /api/live']['request'],
 ): AsyncGenerator<LiveLine> {
   const { clock } = call.session.settings.runtime;
-  let periodMs = Number.NEGATIVE_INFINITY;
-  let records = 0;
+  const lineOf = lineMaker(request);
+  const newest = new NewestHits();
+  let recordsDueMs = Number.NEGATIVE_INFINITY;
+  let waitingDueMs = Number.NEGATIVE_INFINITY;
   let heldOffsets = 0;
+  let toldProgress = '';
   for await (const event of searchEvents(call, request, { follows: true, order: 'oldest' })) {
+    if (event.type === 'hit') {
+      newest.add(event);
+      continue;
+    }
+    const nowMs = clock.monotonicMs();
+    if (nowMs >= waitingDueMs) {
+      waitingDueMs = nowMs + LIVE_PERIOD_MS;
+      yield { type: 'waiting' };
+    }
+    if (nowMs < recordsDueMs && event.type !== 'end') continue;
+    const { hits, skipped } = newest.take();
+    recordsDueMs = nowMs + (LIVE_PERIOD_MS * hits.length) / LIVE_HITS_MAX;
+    if (skipped > 0) yield { type: 'skipped', records: skipped };
+    for (const hit of hits) yield lineOf(hit);
     if (event.type === 'end' && event.unread.length > 0) {
       throw new ProblemError('unreachable', `The topic cannot be read any more: ${event.unread[0]!.reason}`);
     }
-    if (event.type === 'progress' && event.unstableOffsets !== heldOffsets) {
-      heldOffsets = event.unstableOffsets;
-      yield { type: 'held', offsets: heldOffsets };
-    }
-    if (clock.monotonicMs() - periodMs >= LIVE_PERIOD_MS) {
-      yield records > LIVE_RECORDS_MAX
-        ? { type: 'skipped', records: records - LIVE_RECORDS_MAX }
-        : { type: 'waiting' };
-      periodMs = clock.monotonicMs();
-      records = 0;
-    }
-    if (event.type === 'hit' && ++records <= LIVE_RECORDS_MAX)
-      yield { type: 'record', record: listed(event, request) };
+    if (event.type !== 'progress') continue;
+    if (event.unstableOffsets !== heldOffsets) yield { type: 'held', offsets: event.unstableOffsets };
+    heldOffsets = event.unstableOffsets;
+    const progress = liveProgress(event);
+    if (JSON.stringify(progress) !== toldProgress) yield { type: 'progress', ...progress };
+    toldProgress = JSON.stringify(progress);
   }
+}
+
+function liveProgress(event: Progress): LiveProgress {
+  const { readOffsets, undecodable, firstUndecodable, unread, stalled, waitingOffsets } = event;
+  const stallNotes = stalled.slice(0, 1).map(({ partition, reason }) => {
+    const others = stalled.length > 1 ? ` and ${counted(stalled.length - 1, 'other')}` : '';
+    return `Partition ${partition}${others} cannot be read now: ${reason}`;
+  });
+  return {
+    done: readOffsets,
+    isWhole: undecodable + unread.length + stalled.length + waitingOffsets === 0,
+    unread: unread.map(shownRange),
+    notes: [
+      ...stallNotes,
+      ...(waitingOffsets > 0
+        ? [`Not read yet: ${counted(waitingOffsets, 'record')} waiting for delivery.delay.ms.`]
+        : []),
+      ...noteOn(undecodable, 'could not be decoded', firstUndecodable),
+      ...misfitNote(event),
+    ],
+  };
 }
 
 /** Also finds a record that is not committed, and says so. Rejects with `not-found` if the offset has no record. */

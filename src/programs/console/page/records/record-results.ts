@@ -6,14 +6,14 @@ import { ResendAllDialog, ResendDialog } from '../actions/resend-dialog.ts';
 import { useFrame } from '../state/frame.ts';
 import { changeQuery, parameter } from '../state/place.ts';
 import { useStateOf } from '../state/use-state-of.ts';
-import { counted } from '../ui/format.ts';
+import { count, counted } from '../ui/format.ts';
 import { html, type View } from '../ui/html.ts';
 import { button, iconButton, muted } from '../ui/parts.ts';
 import { failure, loading } from '../ui/states.ts';
 import { ColumnsDialog } from './field-columns.ts';
 import { recordTable } from './record-table.ts';
-import { gaps, searchStatus } from './search-status.ts';
-import { joined, LIVE_MAX, type Live, type Search, useLive, useSearch } from './use-records.ts';
+import { gaps, missesRecords, searchStatus } from './search-status.ts';
+import { joined, type Live, type Search, useLive, useSearch } from './use-records.ts';
 
 interface RecordResultsProps {
   readonly request: SearchRequest;
@@ -33,15 +33,16 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
   const canFollow = !(request.order || request.toTime || request.toOffset || request.latestPerKey);
   const isLive = canFollow && parameter('live') !== undefined;
   const search = useSearch(request, round);
-  const live = useLive(request, round, isLive ? search.liveCursor : undefined);
-  const hasGap = live.records.length >= LIVE_MAX || live.skipped > 0;
-  const records = hasGap ? live.records : joined(live.records, search.records);
+  const live = useLive(request, round, search.liveCursor, isLive);
+  const { shown } = live;
+  const hasGap = shown.hits > shown.records.length;
+  const records = hasGap ? shown.records : joined(shown.records, search.records);
 
   const [ticked, change] = useStateOf<readonly ShownRecord[]>(JSON.stringify(request) + round, []);
 
   const reload = (): void => setReloads(reloads + 1);
   const toggleLive = (): void => {
-    if (!isLive) reload();
+    if (live.phase === 'off') reload();
     changeQuery({ live: !isLive, open: undefined }, 'replace');
   };
   const scope = isSearch ? 'all hits of this search' : 'all records of the chosen partitions and range';
@@ -49,8 +50,9 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
     request.text === undefined ? undefined : { text: request.text, ignoreCase: request.ignoreCase === true };
   // A live view starts at the cursor of its search, so it cannot start if that search has failed at once.
   const isLiveBlocked = search.problem !== undefined && search.liveCursor === undefined;
-  const isOver = search.end?.outcome === 'complete';
-  const isPartOfAll = ticked.length > 0 && ticked.length >= records.length && (!isOver || hasGap);
+  const isAll =
+    search.end?.outcome === 'complete' && live.hits === shown.records.length && !missesRecords(live);
+  const isPartOfAll = ticked.length > 0 && ticked.length >= records.length && !isAll;
 
   return html`<section class="card">
     <div class="card-head row">
@@ -62,15 +64,16 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
         ${button('Live', toggleLive, { icon: isLive ? 'pause' : 'play', pressed: isLive, disabled: !canFollow })}
       </div>
     </div>
-    ${isSearch && searchStatus(search)}${gaps(search)}
+    ${isSearch && searchStatus(search, live)}${gaps(search.end)}
     ${search.problem && failure(search.problem, search.resume)}
-    ${isLive && !isLiveBlocked && (live.problem ? failure(live.problem, reload) : liveStatus(live))}
+    ${live.phase !== 'off' && !isLiveBlocked && (live.problem ? failure(live.problem, reload) : liveStatus(live))}
+    ${gaps(live.progress)}
     ${
       records.length > 0 &&
       recordTable({ records, needle, selection: readOnly ? undefined : { records: ticked, change } })
     }
-    ${records.length === 0 && (isOver ? none : !isSearch && search.phase === 'running' && loading())}
-    ${records.length > 0 && footer(search, records.length, hasGap)}
+    ${records.length === 0 && (isAll ? none : !isSearch && search.phase === 'running' && loading())}
+    ${records.length > 0 && (hasGap ? liveFooter(live) : footer(search, records.length, isAll))}
     ${
       ticked.length > 0 &&
       html`<div class="card-foot row selection">
@@ -85,21 +88,28 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
   </section>`;
 }
 
-function liveStatus({ isConnected, skipped, held }: Live): View {
-  return html`<div class="live row" role="status">
-    <i />${isConnected ? 'New records appear at the top.' : 'Connecting…'}
-    ${skipped > 0 && muted(`${counted(skipped, 'record')} came too fast to be shown.`)}
+function liveStatus({ phase, isConnected, hits, shown, held }: Live): View {
+  const waiting = hits - shown.hits;
+  const paused =
+    waiting === 0 ? 'Paused.' : `Paused. Turn on Live to see ${counted(waiting, 'newer record')}.`;
+  return html`<div class="live row ${phase}" role="status">
+    <i />${phase === 'paused' ? paused : isConnected ? 'New records appear at the top.' : 'Connecting…'}
     ${held > 0 && muted(`An open transaction holds back ${counted(held, 'offset')}.`)}
   </div>`;
 }
 
-function footer({ phase, progress, end, resume }: Search, shown: number, hasGap: boolean): View {
-  if (hasGap)
-    return html`<div class="card-foot row">The newest ${counted(shown, 'record')} that arrived live.</div>`;
+function liveFooter({ phase, shown: { records, hits } }: Live): View {
+  const when = phase === 'paused' ? 'before the pause' : 'live';
+  return html`<div class="card-foot row">
+    The newest ${count(records.length)} of ${counted(hits, 'record')} that arrived ${when}.
+  </div>`;
+}
+
+function footer({ phase, progress, end, resume }: Search, shown: number, isAll: boolean): View {
   const isRunning = phase === 'running';
   const hasMore = isRunning || (progress?.cursor && end?.outcome !== 'incomplete');
   return html`<div class="card-foot row">
-    ${counted(shown, 'record')}${end?.outcome === 'complete' && '. There are no more.'}
+    ${counted(shown, 'record')}${isAll && '. There are no more.'}
     ${
       hasMore &&
       html`<button type="button" class="button push" aria-disabled=${isRunning}

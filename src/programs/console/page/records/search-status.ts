@@ -1,33 +1,45 @@
 /* Tells how far a search is, and how it has ended. */
+import type { Gaps } from '../../api.ts';
 import { count, counted, size } from '../ui/format.ts';
 import { html, type View } from '../ui/html.ts';
 import { badge, button, muted, notice, prose, type Tone } from '../ui/parts.ts';
-import type { Search } from './use-records.ts';
+import type { Live, Search } from './use-records.ts';
 
 const RANGES_SHOWN = 10;
 
-function verdictOf({ phase, end }: Search): [word: string, tone: Tone | undefined, meaning: string] {
+function verdictOf(
+  { phase, end }: Search,
+  live: Live,
+): [word: string, tone: Tone | undefined, meaning: string] {
   if (phase === 'running') return ['Searching', 'info', ''];
   if (phase === 'cancelled') return ['Stopped', undefined, 'You have cancelled the search.'];
-  if (end?.outcome === 'complete') return ['Complete', 'good', 'Every record was checked.'];
+  if (end?.outcome === 'complete' && !missesRecords(live))
+    return ['Complete', 'good', 'Every record was checked.'];
   if (end?.outcome === 'stopped') return ['Stopped', undefined, 'The page is full, and there may be more.'];
   return ['Incomplete', 'warn', 'There may be more hits.'];
 }
 
-export function searchStatus(search: Search): View {
+/** Whether the topic has new records that the live view has not checked. */
+export function missesRecords({ held, progress, problem }: Live): boolean {
+  return held > 0 || progress?.isWhole === false || problem !== undefined;
+}
+
+/** The counts include the records that have arrived live. */
+export function searchStatus(search: Search, live: Live): View {
   const { phase, progress, records } = search;
   if (phase === 'failed' && progress === undefined) return undefined;
-  const [word, tone, meaning] = verdictOf(search);
+  const [word, tone, meaning] = verdictOf(search, live);
   const share = progress === undefined ? 0 : progress.total === 0 ? 1 : progress.done / progress.total;
+  const arrived = live.progress?.done ?? 0;
   const amounts = progress && [
-    `${count(progress.done)} of ${counted(progress.total, 'offset')}`,
+    `${count(progress.done + arrived)} of ${counted(progress.total + arrived, 'offset')}`,
     `${size(progress.bytes)} read`,
     ...(progress.remote > 0 ? [`${count(progress.remote)} in the remote tier, which is slower`] : []),
   ];
   const canResume = phase === 'cancelled' || (phase === 'ended' && Boolean(progress?.cursor));
   return html`<div class="search-status stack tight">
     <div class="row">
-      <span class="row" role="status">${badge(word, tone)}<b>${counted(records.length, 'hit')}</b>${meaning}</span>
+      <span class="row" role="status">${badge(word, tone)}<b>${counted(records.length + live.hits, 'hit')}</b>${meaning}</span>
       <span class="row push">
         ${muted(amounts?.join(' · '))}
         ${phase === 'running' ? button('Cancel', search.cancel) : canResume && button('Resume', search.resume)}
@@ -37,10 +49,10 @@ export function searchStatus(search: Search): View {
   </div>`;
 }
 
-/** Names the records that a search could not read or check. */
-export function gaps({ end }: Search): View {
-  if (end === undefined) return undefined;
-  const { unread, notes } = end;
+/** Names the records that a search or a live view could not read or check. */
+export function gaps(found: Gaps | undefined): View {
+  if (found === undefined) return undefined;
+  const { unread, notes } = found;
   const lines = [
     ...unread
       .slice(0, RANGES_SHOWN)

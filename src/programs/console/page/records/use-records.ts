@@ -1,6 +1,7 @@
 /* The records of a search, and those that arrive live, as they come in from the server. */
 import { useEffect, useRef } from 'preact/hooks';
 import type {
+  LiveProgress,
   Problem,
   RecordPlace,
   SearchLine,
@@ -12,10 +13,12 @@ import { NO_ANSWER, problemOf, stream } from '../state/requests.ts';
 import { useStateOf } from '../state/use-state-of.ts';
 
 /** Live, the page keeps only so many records. */
-export const LIVE_MAX = 200;
+const LIVE_MAX = 200;
 
 /** Live records are shown at most this often, so that a busy topic leaves the page usable. */
 const LIVE_PAINT_MS = 250;
+/** The partitions deliver in turns, so live records that arrive within this time are sorted by their timestamps. */
+const LIVE_BURST_MS = 3_000;
 
 export type SearchEnd = Extract<SearchLine, { type: 'end' }>;
 
@@ -105,6 +108,7 @@ function summed(earlier: SearchProgress | undefined, line: SearchProgress): Sear
     ...line,
     done: earlier.done + line.done,
     total: earlier.done + line.total,
+    remote: Math.max(earlier.remote, line.remote),
     bytes: earlier.bytes + line.bytes,
   };
 }
@@ -126,61 +130,95 @@ function advanced(
   return next;
 }
 
-export interface Live {
+interface Arrivals {
   /** The newest first. */
   readonly records: readonly ShownRecord[];
+  /** The number of all hits, also of those that were too many to keep. */
+  readonly hits: number;
+}
+
+interface LiveState extends Arrivals {
   /** The server has begun to follow the topic. */
   readonly isConnected: boolean;
-  /** The number of records that the server has left out, because they came too fast. */
-  readonly skipped: number;
   /** The number of offsets that open transactions hold back. */
   readonly held: number;
+  readonly progress?: LiveProgress;
   readonly problem?: Problem;
 }
 
-const NOT_LIVE: Live = { records: [], isConnected: false, skipped: 0, held: 0 };
+export interface Live extends LiveState {
+  /** In a pause the page still follows the topic and counts, but its rows stand still. */
+  readonly phase: 'off' | 'on' | 'paused';
+  /** The arrivals up to now, or up to the pause. */
+  readonly shown: Arrivals;
+}
 
-/** Collects records after `cursor`, while there is one. They stay until `request` or `round` changes. */
-export function useLive(request: SearchRequest, round: string, cursor: string | undefined): Live {
+const NOT_LIVE: LiveState = { records: [], hits: 0, isConnected: false, held: 0 };
+
+/** Collects the records after `cursor` from the first moment at which `isOn`, until `request` or `round` changes. */
+export function useLive(
+  request: SearchRequest,
+  round: string,
+  cursor: string | undefined,
+  isOn: boolean,
+): Live {
   const key = JSON.stringify(request) + round;
-  const [live, setLive] = useStateOf(key, NOT_LIVE);
-  const { order, fromTime, toTime, fromOffset, toOffset, latestPerKey, ...filter } = request;
+  const [state, setState] = useStateOf(key, NOT_LIVE);
+  const lastOn = useRef<{ key: string; shown: Arrivals }>(undefined);
+  if (isOn) lastOn.current = { key, shown: state };
+  else if (lastOn.current?.key !== key) lastOn.current = undefined;
+  const isFollowing = lastOn.current !== undefined;
 
   useEffect(() => {
-    if (cursor === undefined) return;
-    const abort = new AbortController();
-    let now = NOT_LIVE;
-    let painted = NOT_LIVE;
-    let arrived: ShownRecord[] = [];
-    const painter = setInterval(() => {
-      if (arrived.length > 0) {
-        // The partitions deliver in turns, so the records of one period are put in the order of their times.
-        const newest = arrived.reverse().sort((a, b) => Number(b.timestamp) - Number(a.timestamp));
-        now = { ...now, records: [...newest, ...now.records].slice(0, LIVE_MAX) };
-        arrived = [];
-      }
-      if (painted !== now) setLive(now);
-      painted = now;
-    }, LIVE_PAINT_MS);
-    const fail = (problem: Problem): void => {
-      now = { problem, ...now };
-    };
-    stream('POST /api/live', { ...filter, fields: true, cursor }, abort.signal, lines => {
-      if (!now.isConnected) now = { ...now, isConnected: true };
-      for (const line of lines) {
-        if (line.type === 'record') arrived.push(line.record);
-        if (line.type === 'skipped') now = { ...now, skipped: now.skipped + line.records };
-        if (line.type === 'held') now = { ...now, held: line.offsets };
-        if (line.type === 'error') fail(line.error);
-      }
-    }).then(
-      () => fail(NO_ANSWER),
-      error => fail(problemOf(error)),
-    );
-    return () => {
-      abort.abort();
-      clearInterval(painter);
-    };
-  }, [key, cursor]);
-  return live;
+    if (isFollowing && cursor !== undefined) return follow(request, cursor, setState);
+    return undefined;
+  }, [key, cursor, isFollowing]);
+  return {
+    ...state,
+    phase: isOn ? 'on' : isFollowing ? 'paused' : 'off',
+    shown: lastOn.current?.shown ?? NOT_LIVE,
+  };
+}
+
+/** Calls `paint` with each new state. Returns the function that ends this. */
+function follow(request: SearchRequest, cursor: string, paint: (state: LiveState) => void): () => void {
+  const { order, fromTime, toTime, fromOffset, toOffset, latestPerKey, ...filter } = request;
+  const abort = new AbortController();
+  let now = NOT_LIVE;
+  let painted = NOT_LIVE;
+  let burst = { sinceMs: Number.NEGATIVE_INFINITY, records: [] as ShownRecord[], earlier: now.records };
+  const add = (arrived: ShownRecord[]): void => {
+    const sinceMs = performance.now();
+    if (sinceMs - burst.sinceMs > LIVE_BURST_MS) burst = { sinceMs, records: [], earlier: now.records };
+    burst.records = [...arrived.reverse(), ...burst.records]
+      .sort((a, b) => Number(b.timestamp) - Number(a.timestamp))
+      .slice(0, LIVE_MAX);
+    const records = [...burst.records, ...burst.earlier].slice(0, LIVE_MAX);
+    now = { ...now, records, hits: now.hits + arrived.length };
+  };
+  const fail = (problem: Problem): void => {
+    now = { problem, ...now };
+  };
+  const painter = setInterval(() => {
+    if (painted !== now) paint(now);
+    painted = now;
+  }, LIVE_PAINT_MS);
+  stream('POST /api/live', { ...filter, fields: true, cursor }, abort.signal, lines => {
+    if (!now.isConnected) now = { ...now, isConnected: true };
+    const arrived = lines.flatMap(line => (line.type === 'record' ? [line.record] : []));
+    if (arrived.length > 0) add(arrived);
+    for (const line of lines) {
+      if (line.type === 'skipped') now = { ...now, hits: now.hits + line.records };
+      if (line.type === 'held') now = { ...now, held: line.offsets };
+      if (line.type === 'progress') now = { ...now, progress: line };
+      if (line.type === 'error') fail(line.error);
+    }
+  }).then(
+    () => fail(NO_ANSWER),
+    error => fail(problemOf(error)),
+  );
+  return () => {
+    abort.abort();
+    clearInterval(painter);
+  };
 }

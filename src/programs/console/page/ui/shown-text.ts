@@ -23,14 +23,19 @@ const VISIBLE = 32;
 export function oneLine(shown: ShownBytes | null, needle: Needle): View {
   if (shown === null) return muted('null');
   if (shown.text === '') return muted('empty');
+  const { match } = shown;
   const at = indexIn(shown.text, needle);
+  // The needle lies behind the cut, or the record spells it with other spaces or escapes.
+  if (at < 0 && match !== undefined) return [match.before, html`<mark>${match.text}</mark>`, match.after];
   const tokens = shown.json ? (shown.text.match(TOKEN) ?? []) : [];
   const hit = tokens.findIndex(token => indexIn(token.slice(0, VISIBLE), needle) >= 0);
   if (!shown.json || (at >= 0 && hit < 0)) {
     const start = at > VISIBLE ? at - VISIBLE / 2 : 0;
     return [start > 0 && '…', marked(shown.text.slice(start, start + LINE_MAX), needle)];
   }
-  const start = at > VISIBLE ? Math.max(0, hit - 2) : 0;
+  // The name of the field comes before the match, unless it would push the match out of sight.
+  const lead = tokens.slice(Math.max(0, hit - 2), hit).join('');
+  const start = at <= VISIBLE ? 0 : lead.length > VISIBLE / 2 ? hit : Math.max(0, hit - 2);
   const line = tokens.slice(start, start + LINE_TOKENS_MAX).map((token, index) => {
     const next = tokens[start + index + 1];
     // Names lose their quotes, which leaves more room for the values.

@@ -1,18 +1,13 @@
 import { expect, test } from 'vitest';
 import { csvCell } from '../../../../../src/programs/console/records/export-records.ts';
 
-test.each(['=A1', '+1', '-1+2', '@SUM(A1)', '\t1', '\r1', '  =A1', '\0=A1', '\uff1dA1'])(
+test.each(['=A1', '+1', '-1+2', '@SUM(A1)', '\t=A1', '\r\n-A1', '  =A1', '\0=A1', '\uff1dA1'])(
   'a spreadsheet reads the cell %j as text',
   text => expect(csvCell(text)).toBe(`"'${text}"`),
 );
 
-test.each([
-  ['a;=A1', `"a;'=A1"`],
-  ['a; "@A1', `"a; ""'@A1"`],
-  ['a\r\n-1\t+2', `"a\r\n'-1\t'+2"`],
-  ['\n=A1', `"'\n'=A1"`],
-])('a spreadsheet with another separator reads %j as text', (text, cell) => {
-  expect(csvCell(text)).toBe(cell);
+test.each(['a;-5', 'a; @b', 'a\r\n-1\t+2', '\t1', '\nline'])('the value %j is not changed', text => {
+  expect(csvCell(text)).toBe(`"${text}"`);
 });
 
 test.each(['9223372036854775807', '007', '12e4', '0.12345678901234567', '-1234567890123456'])(
