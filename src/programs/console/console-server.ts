@@ -224,7 +224,7 @@ export class ConsoleServer {
     present: UserSession | undefined,
     headers: Record<string, string>,
   ): Entrance {
-    const { runtime, publicUrl, provider } = this.settings;
+    const { runtime, publicUrl, provider, showLink } = this.settings;
     const setCookie = (name: string, value: string, seconds?: number): void => {
       const flags = `Path=${this.basePath || '/'}; HttpOnly; SameSite=Strict${this.isSecure ? '; Secure' : ''}`;
       headers['set-cookie'] =
@@ -265,6 +265,13 @@ export class ConsoleServer {
       },
       showNewLink: () => {
         if (this.sessions.token === undefined) throw this.sessions.otherLogin();
+        if (showLink === undefined) {
+          throw new ProblemError(
+            'unsupported',
+            'This console runs inside a program, and cannot print a link.',
+            'Let that program read consoleUrl of its cluster again, which gives a new link.',
+          );
+        }
         const nowMs = runtime.clock.monotonicMs();
         if (nowMs - this.linkShownMs < LINK_PAUSE_MS) {
           throw new ProblemError(
@@ -274,7 +281,7 @@ export class ConsoleServer {
           );
         }
         this.linkShownMs = nowMs;
-        this.settings.showLink(this.link);
+        showLink(this.link);
       },
     };
   }

@@ -32,8 +32,8 @@ export interface ConsoleSettings {
   readonly decoders: Decoders;
   /** The file of client settings that the shown commands name, unless users log in. */
   readonly commandConfig?: string | undefined;
-  /** Shows the operator a link that a browser has asked for. */
-  showLink(link: string): void;
+  /** Prints a link that a browser has asked for. `undefined` under `createCluster`, which prints nothing. */
+  readonly showLink: ((link: string) => void) | undefined;
   /** Reports a defect of the program. */
   reportError(error: unknown): void;
 }

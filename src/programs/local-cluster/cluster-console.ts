@@ -2,7 +2,7 @@ import type { Logger } from '../../common/base/logger.ts';
 import { parseConnectionSecurity } from '../../common/client/connection/connection-security.ts';
 import type { HostAndPort } from '../../common/config/listeners.ts';
 import { ConsoleServer } from '../console/console-server.ts';
-import { PASSWORD_MECHANISMS } from '../console/console-settings.ts';
+import { type ConsoleSettings, PASSWORD_MECHANISMS } from '../console/console-settings.ts';
 import { Decoders } from '../decoding/decoders.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
 import { HOST } from './node-plan.ts';
@@ -13,6 +13,7 @@ export async function startClusterConsole(
   logger: Logger,
   brokers: readonly HostAndPort[],
   ca: string | undefined,
+  showLink: ConsoleSettings['showLink'],
 ): Promise<ConsoleServer> {
   const trust: [string, string][] = [
     ['security.protocol', 'SSL'],
@@ -30,7 +31,7 @@ export async function startClusterConsole(
     mechanisms: ca === undefined ? [] : PASSWORD_MECHANISMS,
     readOnly: false,
     decoders: new Decoders(),
-    showLink: link => logger.info('a new link to the console', { link }),
+    showLink,
     reportError: error => logger.error('a request to the console has failed', { error }),
   });
 }

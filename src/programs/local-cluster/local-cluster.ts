@@ -85,6 +85,8 @@ export class LocalCluster implements Cluster {
   private mirror: ClusterMirror | undefined;
   private fakeTicks: Timer | undefined;
   private closing: Promise<void> | undefined;
+  /** Prints a link that a browser asks the console for. A command sets this before {@link start}. */
+  showConsoleLink: ((link: string) => void) | undefined;
 
   /** Checks the options and makes the directory. Throws `RangeError` for invalid options. */
   constructor(options: ClusterOptions) {
@@ -157,7 +159,8 @@ export class LocalCluster implements Cluster {
 
   private async startConsole(): Promise<void> {
     const { startClusterConsole } = await import('./cluster-console.ts');
-    this.consoleServer = await startClusterConsole(this.runtime, this.logger, this.brokers, this.ca);
+    const { runtime, logger, brokers, ca, showConsoleLink } = this;
+    this.consoleServer = await startClusterConsole(runtime, logger, brokers, ca, showConsoleLink);
   }
 
   clientSettings(user?: string): ClientSettings {

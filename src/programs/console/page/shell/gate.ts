@@ -90,9 +90,9 @@ export function Gate(): View {
   }
   if (session.login === 'password') return framed(loginForm(session.mechanisms, remark, isBusy, logIn));
   return framed(html`<h1>Open the printed link</h1>
-    <p class="muted">The console has printed a link in the terminal where it was started. Each link works once.</p>
+    <p class="muted">The link is in the terminal or log where the console was started. Each link works once.</p>
     ${remark}
-    <div role="status">${isLinkPrinted && notice('good', 'A new link is in that terminal now.')}</div>
+    <div role="status">${isLinkPrinted && notice('good', 'A new link is in that terminal or log now.')}</div>
     ${button('Print a new link', printLink, { kind: 'primary' })}`);
 }
 

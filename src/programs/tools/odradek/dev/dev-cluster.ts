@@ -42,6 +42,7 @@ export async function runDevCluster(context: ToolContext, settings: DevSettings)
   const cluster = await withOptionNames(async () => new LocalCluster(options));
   const janitor = new Janitor(cluster.directory);
   const say = (line: string): void => context.complain(`odradek: ${line}`);
+  cluster.showConsoleLink = link => say(`a new link to the console, for one use: ${link}`);
   let server: ControlServer | undefined;
   let faults: RandomFaults | undefined;
   try {
