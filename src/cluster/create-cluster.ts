@@ -43,14 +43,14 @@ export type {
  * ```ts
  * import { createCluster } from 'odradek';
  *
- * const cluster = await createCluster({ brokers: 3 });
- * const kafka = new Kafka({ brokers: cluster.bootstrapServers.split(',') });
+ * await using cluster = await createCluster({ brokers: 3 });
+ * const kafka = new Kafka(cluster.clientSettings().kafkajs);
  * // ...
  * const leader = await cluster.leaderOf('orders', 0);
  * await leader.kill();
- * // ...
- * await cluster.close();
  * ```
+ *
+ * Without `await using`, call `cluster.close()` at the end.
  *
  * The nodes are real servers, with real files and sockets. Some defaults differ from Kafka's: timeouts are shorter,
  * topics have three replicas (or one for each broker, if there are fewer) of which two must be in sync, and internal

@@ -2,16 +2,12 @@ import { type ScramUpsertion, scramUpsertion } from '../../common/client/admin/s
 import type { Acl } from '../../common/security/acl/acl.ts';
 import { scramMechanism } from '../../common/security/sasl/scram-credential.ts';
 import { createAuthority, issueCertificate } from '../../common/security/tls/certificate-authority.ts';
-import {
-  type ClientAccess,
-  javaSettings,
-  kafkajsSettings,
-  librdkafkaSettings,
-} from '../nodes/security/client-settings.ts';
+import { javaSettings, kafkajsSettings, librdkafkaSettings } from '../nodes/security/client-settings.ts';
 import { type Login, loginEntry, type LoginMechanism } from '../nodes/security/secured-configuration.ts';
 import type { ClientSettings, ClusterOptions, SecurityOptions, UserOptions } from './cluster.ts';
 import { clientListener, HOST } from './node-plan.ts';
 import { checkOneOf, checkOptions, shown } from './option-check.ts';
+import { platformaticSettings } from './platformatic-settings.ts';
 import { aclsOf } from './user-rights.ts';
 
 /** The super user. */
@@ -102,9 +98,10 @@ export class ClusterSecurity {
       throw new RangeError(`there is no user '${name}'; there are ${[...this.users.keys()].join(', ')}`);
     }
     const { mechanism } = user;
-    const access: ClientAccess = { brokers, login: user, mechanism, authorityPath, authority: this.ca };
+    const access = { brokers, login: user, mechanism, authorityPath, authority: this.ca };
     return {
       kafkajs: kafkajsSettings(access),
+      platformatic: platformaticSettings(brokers, access),
       librdkafka: librdkafkaSettings(access),
       java: javaSettings(access),
     };

@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 import type { Logger } from '../../common/base/logger.ts';
 import type { Errors } from '../../common/protocol/errors.ts';
 import type { AclOperation } from '../../broker/access/access.ts';
@@ -77,10 +78,24 @@ export interface SecurityOptions {
   readonly users?: Readonly<Record<string, UserOptions>>;
 }
 
+/** The options that the `Producer`, `Consumer` and `Admin` of `@platformatic/kafka` have in common. */
+export interface PlatformaticSettings {
+  readonly clientId: string;
+  readonly bootstrapBrokers: string[];
+  readonly tls?: { readonly ca: string[] };
+  readonly sasl?: {
+    readonly mechanism: LoginMechanism;
+    readonly username: string;
+    readonly password: string;
+  };
+}
+
 /** How a client connects. */
 export interface ClientSettings {
   /** For `new Kafka({...})` of kafkajs. */
   readonly kafkajs: Pick<KafkajsSettings, 'brokers'> & Partial<KafkajsSettings>;
+  /** For `new Producer({...})`, `new Consumer({...})` and `new Admin({...})` of `@platformatic/kafka`. */
+  readonly platformatic: PlatformaticSettings;
   /** For librdkafka, and the clients that are built on it. */
   readonly librdkafka: Readonly<Record<string, string>>;
   /** For Java, and for `--command-config` of Kafka's tools. */
@@ -255,4 +270,6 @@ export interface Cluster {
   promote(options?: PromoteOptions): Promise<PromotedPartition[]>;
   /** Ends all nodes and frees ports and files; a temporary directory is removed. */
   close(): Promise<void>;
+  /** Calls {@link close}, so that `await using` ends the cluster with its block. */
+  [Symbol.asyncDispose](): Promise<void>;
 }

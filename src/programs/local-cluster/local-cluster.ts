@@ -46,6 +46,7 @@ import {
   propertiesOf,
 } from './node-plan.ts';
 import { checkDelay, checkOptions, shown } from './option-check.ts';
+import { platformaticSettings } from './platformatic-settings.ts';
 import { errorCodeNamed, RequestFaults } from './request-faults.ts';
 import { OwnConnections } from './own-connections.ts';
 
@@ -170,7 +171,8 @@ export class LocalCluster implements Cluster {
       throw new RangeError(`there is no user '${user}': createCluster was called without security`);
     }
     const settings = { 'bootstrap.servers': this.bootstrapServers };
-    return { kafkajs: { brokers }, librdkafka: settings, java: settings };
+    const platformatic = platformaticSettings(brokers);
+    return { kafkajs: { brokers }, platformatic, librdkafka: settings, java: settings };
   }
 
   private makeDirectory(): void {
@@ -419,6 +421,10 @@ export class LocalCluster implements Cluster {
   close(): Promise<void> {
     this.closing ??= this.closeParts().finally(() => this.fakeTicks?.cancel());
     return this.closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   private async closeParts(): Promise<void> {

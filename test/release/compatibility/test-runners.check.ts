@@ -7,7 +7,7 @@ import { fetchNpmTool } from '../../support/downloads/npm-tools.ts';
 import { projectRoot } from '../../support/checkout/project.ts';
 import { type CommandResult, runCommand } from '../../support/processes/run-command.ts';
 
-/* `createCluster` where tests run: under the fake timers of three test runners, and in Bun and Deno. */
+/* `createCluster` where tests run: under the fake timers of three test runners, in vm contexts, and in Bun and Deno. */
 
 let project: string;
 
@@ -95,6 +95,39 @@ describe.each(Object.entries(RUNNERS))('under the fake timers of %s', (_name, ru
     const { stdout, stderr } = await run(process.execPath, ...(await runner.args()), runner.file);
     expect(stdout + stderr).toMatch(/pass 1|1 passed/);
   });
+});
+
+const VITEST = async (pool: string) => [
+  'node_modules/vitest/vitest.mjs',
+  'run',
+  '--globals',
+  `--pool=${pool}`,
+];
+const JEST = async () => [await fetchNpmTool('jest'), '--no-cache'];
+const JEST_MODULES = async () => ['--experimental-vm-modules', ...(await JEST())];
+const IMPORT = `import { createCluster } from 'odradek';\nimport { OPTIONS, useEveryPart } from './every-part.cjs';`;
+const REQUIRE = `const { createCluster } = require('odradek');\nconst { OPTIONS, useEveryPart } = require('./every-part.cjs');`;
+
+test.each([
+  ['vmThreads of vitest, with import', 'threads.test.mjs', IMPORT, () => VITEST('vmThreads')],
+  ['vmForks of vitest, with import', 'forks.test.mjs', IMPORT, () => VITEST('vmForks')],
+  ['vmThreads of vitest, with require', 'required.test.js', REQUIRE, () => VITEST('vmThreads')],
+  ['Jest, with require', 'script.test.js', REQUIRE, JEST],
+  ['Jest with ES modules, with import', 'module.test.mjs', IMPORT, JEST_MODULES],
+  ['Jest with ES modules, with require', 'mixed.test.js', REQUIRE, JEST_MODULES],
+])('every part of a cluster works in the vm context of %s', async (_runner, file, head, args) => {
+  const body = `
+    let brokers;
+    {
+      await using cluster = await createCluster(OPTIONS);
+      await useEveryPart(cluster);
+      brokers = cluster.brokers;
+    }
+    expect(brokers.map(({ state }) => state)).toEqual(['killed']);
+    await expect(createCluster({ broker: 1 })).rejects.toMatchObject({ name: 'RangeError' });`;
+  writeFileSync(join(project, file), `${head}\ntest('works', async () => {${body}}, 150000);`);
+  const { stdout, stderr } = await run(process.execPath, ...(await args()), file);
+  expect(stdout + stderr).toMatch(/Tests:? +1 passed/);
 });
 
 test.each([

@@ -15,9 +15,9 @@ import { describeNode } from './descriptions.ts';
 /** Checks the fields of a request, and calls a method of `target` with them. Returns the answer, if there is one. */
 export type Method<Target> = (target: Target, input: unknown) => unknown;
 
-/** An entry for each method of `Target`: a method without one does not compile. */
+/** An entry for each named method of `Target`: a method without one does not compile. */
 type Methods<Target> = {
-  readonly [Name in keyof Target as Target[Name] extends (...args: never) => unknown
+  readonly [Name in keyof Target & string as Target[Name] extends (...args: never) => unknown
     ? Name
     : never]: Method<Target>;
 };
