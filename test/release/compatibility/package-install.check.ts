@@ -14,6 +14,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ADDON_PATH } from '../../../src/common/base/addon.ts';
 import { RELEASE } from '../../../src/common/base/version.ts';
 import { freshClone, userEnvironment } from '../../support/checkout/fresh-clone.ts';
+import { fetchPlatformaticKafka } from '../../support/clients/client-tools.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
 import { fetchNpmTool } from '../../support/downloads/npm-tools.ts';
 import { projectRoot } from '../../support/checkout/project.ts';
 import { type CommandResult, runCommand } from '../../support/processes/run-command.ts';
@@ -160,11 +162,23 @@ describe('the package', { timeout: 300_000 }, () => {
     await run(packed, 'npx', '--no-install', 'jest', 'jest.test.js');
   });
 
+  test('installs as the README says, and passes the test there', async () => {
+    const folder = join(root, 'readme');
+    mkdirSync(folder);
+    writeFileSync(join(folder, 'package.json'), '{ "private": true }');
+    const client = join(await fetchPlatformaticKafka(), '@platformatic/kafka/package.json');
+    const { name, version } = JSON.parse(readFileSync(client, 'utf8'));
+    const commands = snippetWith('npm pack ../odradek').replace('../odradek', clone);
+    await run(folder, 'sh', '-e', '-c', commands.replace(name, `${name}@${version}`));
+    writeFileSync(join(folder, 'orders.test.mjs'), snippetWith('an order is written'));
+    expect((await run(folder, 'node', '--test')).stdout).toMatch(/pass 1$/m);
+  });
+
   test('has types for every module system and resolution', async () => {
     const program = `
       import { createCluster, type Cluster, type ErrorName } from 'odradek';
       export async function use(): Promise<void> {
-        const cluster: Cluster = await createCluster({ brokers: 1 });
+        await using cluster: Cluster = await createCluster({ brokers: 1 });
         const error: ErrorName = 'NOT_LEADER_OR_FOLLOWER';
         cluster.failNext('Produce', error);
         // @ts-expect-error: without types this would be right.
