@@ -1,13 +1,14 @@
 import type { OpenHealing } from '../../../common/base/healing.ts';
 import { bytesText } from '../../../common/base/text/bytes-text.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import type { DiskError, DiskStat } from '../../../common/runtime/runtime.ts';
+import type { DiskError } from '../../../common/runtime/runtime.ts';
 import type { Scheduler } from '../../../common/runtime/scheduler.ts';
 import { shellWord } from '../../../common/runtime/shell-word.ts';
 import { within } from '../../../common/runtime/waits.ts';
 import { CheckpointFile } from '../disk/checkpoint-file.ts';
 import { listDirectory } from '../disk/list-directory.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
+import { statPath } from '../disk/stat-path.ts';
 import {
   isAtOrBelow,
   KEPT_CHECKPOINT,
@@ -291,19 +292,15 @@ export class KeptFiles {
     for (const kept of [...this.all.values()]) {
       // The size of a directory is read once, so that a description costs one operation for each.
       if (kept.content === undefined || kept.content.hasLastCopy) await this.read(kept);
-      else if ((await this.stat(kept.path)) === undefined) this.all.delete(kept.path);
+      else if ((await statPath(this.environment.runtime.disk, kept.path)) === undefined)
+        this.all.delete(kept.path);
     }
-  }
-
-  private async stat(path: string): Promise<DiskStat | undefined> {
-    const { disk } = this.environment.runtime;
-    return disk.stat?.(path) ?? disk.statSync(path);
   }
 
   private async read(kept: Kept): Promise<void> {
     const { path, isDirectory } = kept;
     await this.directory.state.changesDone(this.directory.path);
-    const stat = await this.stat(path);
+    const stat = await statPath(this.environment.runtime.disk, path);
     if (stat === undefined) return void this.all.delete(path);
     const { size: bytes, modifiedMs } = stat;
     const isFirst = kept.content === undefined;
@@ -319,7 +316,7 @@ export class KeptFiles {
     let topicId: Uuid | undefined;
     try {
       for (const { name } of await listDirectory(disk, path)) {
-        const size = (await this.stat(`${path}/${name}`))?.size ?? 0;
+        const size = (await statPath(this.environment.runtime.disk, `${path}/${name}`))?.size ?? 0;
         bytes += size;
         hasRecords ||= size > 0 && (name.includes(LOG_SUFFIX) || isSetAside(name));
         hasLastCopy ||= isLastCopy(name);

@@ -1,10 +1,15 @@
+import { mapLimited } from '../../../common/base/slots.ts';
 import { FileKind, type SearchedFile } from '../../../common/protocol/messages/30014-find-key.ts';
 import type { DiskError } from '../../../common/runtime/runtime.ts';
 import type { LogManager } from '../directories/log-manager.ts';
 import { listDirectory } from '../disk/list-directory.ts';
+import { statPath } from '../disk/stat-path.ts';
 import { journalIdOf, LOG_SUFFIX, mayBeOfTopic, parseLogDirectoryName } from '../format/log-file-names.ts';
 import { isSetAside } from '../recovery/set-aside-tail.ts';
 import type { UnifiedLog } from '../unified-log.ts';
+
+/** The listing leaves most threads of Node's pool to appends and reads. */
+const OPERATIONS_AT_ONCE = 4;
 
 /** A file that may have records of a topic. */
 export interface TopicFile
@@ -24,58 +29,73 @@ export interface TopicFiles {
   readonly hasChanged: boolean;
 }
 
+/** A file before its size is read. */
+type NamedFile = Pick<TopicFile, 'logDir' | 'name' | 'kind' | 'partition'> & Partial<TopicFile>;
+
+interface TopicFolder {
+  readonly logDir: string;
+  readonly folder: string;
+  /** The times until the kept files of the log directory expire, in ms, by path. */
+  readonly expiries: ReadonlyMap<string, number>;
+}
+
 /**
  * Lists the files that the online log directories have of a topic: in every folder with its name, whether a log uses it
  * or not, and the journals. Rejects with `DiskError`.
  */
 export async function listTopicFiles(logs: LogManager, topic: string): Promise<TopicFiles> {
   const { disk, runtime } = logs.environment;
-  const files: TopicFile[] = [];
-  let hasChanged = false;
-  const add = async (
-    logDir: string,
-    name: string,
-    facts: Pick<TopicFile, 'kind' | 'partition'> & Partial<TopicFile>,
-  ) => {
-    const path = `${logDir}/${name}`;
-    const stat = await (runtime.disk.stat?.(path) ?? runtime.disk.statSync(path));
-    hasChanged ||= stat === undefined;
-    if (stat === undefined) return;
-    const id = `${name} ${stat.size} ${stat.modifiedMs} ${logs.directoryIdOf(logDir)}`;
-    const unknown = { endOffset: -1, expiresInMs: -1, hold: null };
-    const file = { id, logDir, name, sizeInBytes: stat.size, ...unknown, ...facts };
-    if (file.sizeInBytes > 0) files.push(file);
-  };
-  const addFolder = async (logDir: string, folder: string, expiries: ReadonlyMap<string, number>) => {
-    const { topicPartition, kind: folderKind } = parseLogDirectoryName(folder)!;
-    const path = `${logDir}/${folder}`;
-    const log = logs.getLog(topicPartition);
-    const segments = log?.directory === path ? segmentFactsOf(log) : undefined;
-    for (const { name } of await listDirectory(disk, path)) {
-      if (!name.includes(LOG_SUFFIX) && !isSetAside(name)) continue;
-      const isKept = folderKind === 'stray' || (folderKind === 'current' && isSetAside(name));
-      const isSegment = folderKind === 'current' && name.endsWith(LOG_SUFFIX);
-      const kind = isKept ? FileKind.KEPT : isSegment ? FileKind.SEGMENT : FileKind.PASSING;
-      const expiresInMs = expiries.get(path) ?? expiries.get(`${path}/${name}`) ?? -1;
-      const facts = { kind, partition: topicPartition.partition, expiresInMs };
-      await add(logDir, `${folder}/${name}`, { ...facts, ...segments?.get(`${path}/${name}`) });
-    }
-  };
+  const folders: TopicFolder[] = [];
+  const journals: NamedFile[] = [];
   for (const logDir of logs.onlineLogDirs) {
     const kept = (await logs.keptAt(logDir)?.describe()) ?? [];
     const expiries = new Map(kept.map(({ path, expiresInMs }) => [path, expiresInMs]));
     for (const { name, isDirectory } of await listDirectory(disk, logDir)) {
       const journalId = journalIdOf(name);
       if (journalId !== undefined)
-        await add(logDir, name, { kind: FileKind.PASSING, partition: -1, journalId });
-      if (!isDirectory || !mayBeOfTopic(name, topic)) continue;
-      await addFolder(logDir, name, expiries).catch((error: DiskError) => {
-        if (error.code !== 'ENOENT') throw error;
-        hasChanged = true;
-      });
+        journals.push({ logDir, name, kind: FileKind.PASSING, partition: -1, journalId });
+      if (isDirectory && mayBeOfTopic(name, topic)) folders.push({ logDir, folder: name, expiries });
     }
   }
-  return { files: files.toSorted((a, b) => Number(a.partition < 0) - Number(b.partition < 0)), hasChanged };
+  const listings = await mapLimited(folders, OPERATIONS_AT_ONCE, folder =>
+    listFolder(logs, folder).catch((error: DiskError) => {
+      if (error.code !== 'ENOENT') throw error;
+      return undefined;
+    }),
+  );
+  const named = [...listings.flatMap(each => each ?? []), ...journals];
+  const files = await mapLimited(named, OPERATIONS_AT_ONCE, async file => {
+    const stat = await statPath(runtime.disk, `${file.logDir}/${file.name}`);
+    if (stat === undefined) return undefined;
+    const id = `${file.name} ${stat.size} ${stat.modifiedMs} ${logs.directoryIdOf(file.logDir)}`;
+    return { id, sizeInBytes: stat.size, endOffset: -1, expiresInMs: -1, hold: null, ...file };
+  });
+  return {
+    files: files.filter(file => file !== undefined).filter(({ sizeInBytes }) => sizeInBytes > 0),
+    hasChanged: listings.includes(undefined) || files.includes(undefined),
+  };
+}
+
+/** The files of a folder that may have records. */
+async function listFolder(logs: LogManager, { logDir, folder, expiries }: TopicFolder): Promise<NamedFile[]> {
+  const { topicPartition, kind: folderKind } = parseLogDirectoryName(folder)!;
+  const path = `${logDir}/${folder}`;
+  const log = logs.getLog(topicPartition);
+  const segments = log?.directory === path ? segmentFactsOf(log) : undefined;
+  return (await listDirectory(logs.environment.disk, path))
+    .filter(({ name }) => name.includes(LOG_SUFFIX) || isSetAside(name))
+    .map(({ name }) => {
+      const isKept = folderKind === 'stray' || (folderKind === 'current' && isSetAside(name));
+      const isSegment = folderKind === 'current' && name.endsWith(LOG_SUFFIX);
+      return {
+        logDir,
+        name: `${folder}/${name}`,
+        kind: isKept ? FileKind.KEPT : isSegment ? FileKind.SEGMENT : FileKind.PASSING,
+        partition: topicPartition.partition,
+        expiresInMs: expiries.get(path) ?? expiries.get(`${path}/${name}`) ?? -1,
+        ...segments?.get(`${path}/${name}`),
+      };
+    });
 }
 
 /** Returns the end offset, expiry and hold of each segment of a log, by the segment's path. */
