@@ -1,14 +1,8 @@
 import { createHash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import type {
-  Disk,
-  DiskEntry,
-  DiskError,
-  DiskFile,
-  DiskStat,
-  Runtime,
-} from '../../../common/runtime/runtime.ts';
+import type { Disk, DiskEntry, DiskError, DiskFile, Runtime } from '../../../common/runtime/runtime.ts';
 import { listDirectory } from '../../log/disk/list-directory.ts';
+import { statPath } from '../../log/disk/stat-path.ts';
 import { DiskLane } from './disk-lane.ts';
 import { sortedByKey } from './key-order.ts';
 import {
@@ -107,7 +101,7 @@ export class DirectoryStore implements ObjectStore {
   get(key: string, maxBytes: number): Promise<Buffer> {
     return this.read(key, async (file, proceed) => {
       // Asking the open file for its size would hold the event loop. The name may belong to a newer file by now.
-      const guess = (await this.stat(file.path))?.size ?? 0;
+      const guess = (await statPath(this.disk, file.path))?.size ?? 0;
       let bytes = Buffer.allocUnsafe(Math.min(guess, maxBytes) + 1);
       for (let size = 0; size <= maxBytes;) {
         proceed();
@@ -147,7 +141,7 @@ export class DirectoryStore implements ObjectStore {
           const isWanted = below.startsWith(prefix) || prefix.startsWith(below);
           if (isWanted && name !== UPLOADS) await visit(join(folder, name), below);
         } else if ((start + name).startsWith(prefix)) {
-          const stat = await step(() => this.stat(join(folder, name)));
+          const stat = await step(() => statPath(this.disk, join(folder, name)));
           if (stat !== undefined) found.push({ key: start + name, sizeInBytes: stat.size });
         }
       }
@@ -293,12 +287,8 @@ export class DirectoryStore implements ObjectStore {
     }
   }
 
-  private async stat(path: string): Promise<DiskStat | undefined> {
-    return this.disk.stat?.(path) ?? this.disk.statSync(path);
-  }
-
   private async requireRoot(): Promise<void> {
-    const stat = await this.stat(this.name);
+    const stat = await statPath(this.disk, this.name);
     if (stat?.isDirectory) return;
     throw new StoreError(
       'no-bucket',
