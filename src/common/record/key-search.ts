@@ -1,11 +1,24 @@
 import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { add64, max64, type Offset } from '../base/int64.ts';
 import { plainTextOf } from '../base/text/plain-text.ts';
+import type { RecordHeader } from './record.ts';
 import type { RecordBatch } from './record-batch.ts';
 import { inFormatV2, storedBatchAt } from './stored-batch.ts';
 
 /** A larger batch, or one that decompresses to more, counts as unreadable. */
 export const SEARCHED_BATCH_MAX_BYTES = 128 * 1024 * 1024;
+
+export interface WantedRecords {
+  /** The forms in which the key may be stored. */
+  readonly keys: readonly Uint8Array[];
+  /** If there are any, only the dead letters of these topics count, also for `hasBinaryKeys`. */
+  readonly origins: readonly string[];
+}
+
+/** Whether the headers are those of a share group's dead letter that comes from one of `topics`. */
+export function isLetterOf(topics: readonly string[], headers: readonly RecordHeader[]): boolean {
+  return headers.some(({ key, value }) => key === '__dlq.errors.topic' && topics.includes(String(value)));
+}
 
 /** The records of a key in some stored bytes. Aborted and uncommitted records count too. */
 export interface KeyHits {
@@ -34,8 +47,9 @@ export function addKeyHits(sum: KeyHits, hits: KeyHits): KeyHits {
   return sum;
 }
 
-/** Adds the records of `batch` that have one of `keys` to `hits`. */
-export function searchBatch(batch: RecordBatch, keys: readonly Uint8Array[], hits: KeyHits): void {
+/** Adds the records of `batch` that are `wanted` to `hits`. */
+export function searchBatch(batch: RecordBatch, wanted: WantedRecords, hits: KeyHits): void {
+  const { keys, origins } = wanted;
   try {
     if (!batch.isValid()) throw new MalformedError('the checksum is wrong');
     if (batch.isControlBatch) return;
@@ -45,6 +59,7 @@ export function searchBatch(batch: RecordBatch, keys: readonly Uint8Array[], hit
       cursor.next();
       const key = cursor.key();
       if (key === null) continue;
+      if (origins.length > 0 && !isLetterOf(origins, cursor.headers())) continue;
       hits.hasBinaryKeys ||= plainTextOf(key) === undefined;
       if (!keys.some(each => key.equals(each))) continue;
       const lastOffset = add64(converted.baseOffset, cursor.offsetDelta);
@@ -58,11 +73,11 @@ export function searchBatch(batch: RecordBatch, keys: readonly Uint8Array[], hit
 }
 
 /** Searches the whole batches at the start of `bytes`, and returns the position after them. */
-export function searchBatches(bytes: Buffer, keys: readonly Uint8Array[], hits: KeyHits): number {
+export function searchBatches(bytes: Buffer, wanted: WantedRecords, hits: KeyHits): number {
   let end = 0;
   try {
     for (let batch = storedBatchAt(bytes, 0); batch !== undefined; batch = storedBatchAt(bytes, end)) {
-      searchBatch(batch, keys, hits);
+      searchBatch(batch, wanted, hits);
       end = batch.end;
     }
   } catch (error) {
@@ -72,8 +87,8 @@ export function searchBatches(bytes: Buffer, keys: readonly Uint8Array[], hits: 
 }
 
 /** As {@link searchBatches}, for bytes that should all be batches. */
-export function searchAll(bytes: Buffer, keys: readonly Uint8Array[], hits = noKeyHits()): KeyHits {
-  const end = searchBatches(bytes, keys, hits);
+export function searchAll(bytes: Buffer, wanted: WantedRecords, hits = noKeyHits()): KeyHits {
+  const end = searchBatches(bytes, wanted, hits);
   hits.unreadableBytes += bytes.length - end;
   return hits;
 }

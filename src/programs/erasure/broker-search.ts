@@ -4,7 +4,7 @@ import { type ClusterClient, failOn } from '../../common/client/cluster/cluster-
 import type { HostAndPort } from '../../common/client/connection/network-client.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import { FIND_KEY, FileKind, type SearchedFile } from '../../common/protocol/messages/30014-find-key.ts';
-import { addKeyHits } from '../../common/record/key-search.ts';
+import { addKeyHits, type WantedRecords } from '../../common/record/key-search.ts';
 import { counted } from '../diagnosis/counted.ts';
 import { someOf } from '../diagnosis/some-of.ts';
 import type { Suggest } from '../diagnosis/suggest.ts';
@@ -21,18 +21,18 @@ export class BrokerSearch {
   closing: readonly number[] = [];
   private readonly client: ClusterClient;
   private readonly topic: string;
-  private readonly keys: readonly Buffer[];
+  private readonly wanted: WantedRecords;
   /** With the hits of all requests. */
   private files: readonly SearchedFile[] = [];
   private offlineLogDirs = 0;
   /** Why the last search has failed. */
   private problem: string | undefined = 'it has not been asked';
 
-  constructor(client: ClusterClient, id: number, topic: string, keys: readonly Buffer[]) {
+  constructor(client: ClusterClient, id: number, topic: string, wanted: WantedRecords) {
     this.client = client;
     this.id = id;
     this.topic = topic;
-    this.keys = keys;
+    this.wanted = wanted;
   }
 
   get bytes(): { readonly read: number; readonly total: number } {
@@ -134,7 +134,8 @@ export class BrokerSearch {
     const what = `search the files of broker ${this.id}`;
     const body = {
       topic: this.topic,
-      keys: this.keys.map(bytes => ({ bytes })),
+      keys: this.wanted.keys.map(bytes => ({ bytes: Buffer.from(bytes) })),
+      origins: [...this.wanted.origins],
       read: this.files.filter(({ position }) => position > 0).map(({ id, position }) => ({ id, position })),
       closedPartitions: [...this.closing],
     };

@@ -1,29 +1,18 @@
-import { listBackups } from '../../broker/backup/format/backup-folder.ts';
 import { InternalTopic } from '../../broker/metadata/topic-name.ts';
 import { add64, diff64, max64, type Offset } from '../../common/base/int64.ts';
-import { bytesText } from '../../common/base/text/bytes-text.ts';
 import { durationText } from '../../common/base/text/time-text.ts';
 import { ToolError } from '../../common/base/tool-error.ts';
 import { ConfigType, describeConfigs } from '../../common/client/admin/configs.ts';
-import { describeTier } from '../../common/client/admin/tier.ts';
 import { describeTopics, type TopicState } from '../../common/client/admin/topics.ts';
-import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
-import { describeCluster } from '../../common/client/cluster/cluster-nodes.ts';
 import { EARLIEST, listOffsets, REPORT_WAIT_MS } from '../../common/client/cluster/list-offsets.ts';
 import { partitionKey } from '../../common/client/cluster/topic-partition.ts';
 import { RecordProducer } from '../../common/client/producer/record-producer.ts';
 import { KafkaError } from '../../common/protocol/errors.ts';
 import { FileKind } from '../../common/protocol/messages/30014-find-key.ts';
 import { SCHEMAS_TOPIC } from '../../common/schemas/topic/topic-records.ts';
-import type { Decoders } from '../decoding/decoders.ts';
 import { copyText, mirrorOf } from '../diagnosis/copies.ts';
 import { counted } from '../diagnosis/counted.ts';
-import { ifGiven } from '../diagnosis/refusals.ts';
-import type { Suggest } from '../diagnosis/suggest.ts';
-import { backupNameOf } from '../restore/rehearsal/live-backup.ts';
-import type { BackupStore } from '../restore/source/restore-source.ts';
-import { BrokerSearch } from './broker-search.ts';
-import { findDeadLetters } from './dead-letters.ts';
+import { findDeadLetters, type LetterRequest } from './dead-letters.ts';
 import {
   type ErasureReport,
   type Findings,
@@ -31,32 +20,25 @@ import {
   partitionsOf,
   type SoonerDeletion,
 } from './erasure-report.ts';
-import { findServed, type KeyQuery, type Served } from './served-records.ts';
+import { findServed, type Served } from './served-records.ts';
 import { doubtAbout, fixedFormsOf } from './stored-key.ts';
-import { StoreSearch } from './store-search.ts';
+import { StoredRecords } from './stored-records.ts';
 
 const POLL_MS = 1_000;
 const UNSEEN = [
   'clusters that mirror this topic',
   'other topics and applications that have copied the records',
+  'dead-letter topics that were deleted, and are still in the backup',
   'old versions of objects in a versioned bucket',
   'snapshots of disks, removed brokers and the free blocks of file systems',
 ];
 
-export interface ErasureRequest extends KeyQuery {
-  readonly client: ClusterClient;
-  readonly decoders: Decoders;
+export interface ErasureRequest extends LetterRequest {
   /** Whether the decoders were given a registry, schemas or the formats of topics. */
   readonly hasSchemas: boolean;
-  readonly store: BackupStore | undefined;
-  /** The operands of the command. */
-  readonly operands: readonly string[];
   readonly executes: boolean;
   /** The longest wait for compaction. */
   readonly waitMs: number;
-  readonly suggest: Suggest;
-  /** Called often. */
-  onProgress(text: string): void;
 }
 
 /** One run of `odradek topic erase`. */
@@ -67,7 +49,7 @@ export class Erasure {
   private readonly isCompacted: boolean;
   private readonly keys: readonly Buffer[];
   private readonly found: Served;
-  private readonly brokers = new Map<number, BrokerSearch>();
+  private readonly stored: StoredRecords;
 
   private constructor(
     request: ErasureRequest,
@@ -83,6 +65,7 @@ export class Erasure {
     const given = fixedFormsOf(request) ?? [Buffer.from(request.key)];
     const forms = new Set([...given.map(each => each.toString('hex')), ...found.forms.keys()]);
     this.keys = Array.from(forms, digits => Buffer.from(digits, 'hex'));
+    this.stored = new StoredRecords(request, topic, { keys: this.keys, origins: [] });
   }
 
   /** Rejects with `ToolError` and `KafkaError`. */
@@ -100,26 +83,21 @@ export class Erasure {
   }
 
   private async run(): Promise<ErasureReport> {
-    const { request, topic, isCompacted, found } = this;
-    const { client, decoders, executes, suggest, onProgress } = request;
+    const { request, topic, isCompacted, found, stored } = this;
+    const { client, executes } = request;
     const written = executes && isCompacted ? await this.writeTombstones() : [];
-    await this.searchBrokers();
+    await stored.searchBrokers();
     if (executes) await this.closeAndWait(written);
     const served = executes && isCompacted ? await searchLeaders(request) : found;
     const logStarts = await this.logStarts();
-    const { findings: ofStore, search } = await this.searchStore();
+    await stored.searchStore();
     const nowMs = client.runtime.clock.wallMs();
+    const letters = await findDeadLetters(request, this.keys);
     const findings = joinFindings([
       this.findingsOf(served, nowMs),
-      ...[...this.brokers.values()]
-        .sort((a, b) => a.id - b.id)
-        .map(each => each.findings(nowMs, suggest, isCompacted)),
-      ofStore,
-      this.otherForms(search),
-      await findDeadLetters(client, decoders, request, {
-        suggest,
-        onProgress: name => onProgress(`Searching ${name}`),
-      }),
+      stored.findings(nowMs, isCompacted),
+      this.otherForms(stored.hasBinaryKeys || letters.hasBinaryKeys),
+      letters.findings,
     ]);
     return {
       topic: topic.name,
@@ -129,7 +107,7 @@ export class Erasure {
       found: found.partitions,
       written,
       ...findings,
-      deletions: isCompacted ? [] : this.deletionsOf(served, logStarts, search?.segmentEnds),
+      deletions: isCompacted ? [] : this.deletionsOf(served, logStarts),
       unseen: UNSEEN,
     };
   }
@@ -154,45 +132,26 @@ export class Erasure {
     return batches.map(({ partition, firstOffset }) => ({ partition, offset: firstOffset }));
   }
 
-  /** Asks every registered broker, since one without a replica may have a stray one. */
-  private async searchBrokers(): Promise<void> {
-    const { client, onProgress } = this.request;
-    const running = await client.brokers();
-    const registered =
-      (await ifGiven(describeCluster(client, { withFenced: true })))?.brokers.map(({ id }) => id) ?? [];
-    for (const id of [
-      ...running.keys(),
-      ...registered,
-      ...this.topic.partitions.flatMap(({ replicas }) => replicas),
-    ])
-      this.brokers.getOrInsertComputed(id, () => new BrokerSearch(client, id, this.topic.name, this.keys));
-    const all = [...this.brokers.values()];
-    const total = (field: 'read' | 'total') =>
-      bytesText(all.reduce((sum, { bytes }) => sum + bytes[field], 0));
-    const report = () => onProgress(`Searched ${total('read')} of ${total('total')} on the brokers' disks`);
-    await Promise.all(all.map(each => each.run(running.get(each.id), report)));
-  }
-
   /** Closes the segments with the key, so that they can be compacted, or deleted at a known cost. */
   private async closeAndWait(written: ErasureReport['written']): Promise<void> {
     const { client, waitMs, onProgress } = this.request;
     const { clock } = client.runtime;
     const having = (...kinds: number[]) =>
-      [...this.brokers.values()].filter(each => each.having(...kinds).length > 0);
+      this.stored.brokers.filter(each => each.having(...kinds).length > 0);
     const partitions = partitionsOf([
       ...written,
       ...having(FileKind.SEGMENT).flatMap(each => each.having(FileKind.SEGMENT)),
     ]);
-    for (const each of this.brokers.values()) each.closing = partitions;
+    for (const each of this.stored.brokers) each.closing = partitions;
     const startMs = clock.monotonicMs();
-    if (partitions.length > 0) await this.searchBrokers();
+    if (partitions.length > 0) await this.stored.searchBrokers();
     // Without a tombstone, or while it is too young, compaction leaves the records.
     const mayCompact =
       this.isCompacted && (written.length === 0 || Number(this.config.get('min.compaction.lag.ms')) < waitMs);
     const kinds = mayCompact ? [FileKind.SEGMENT, FileKind.PASSING] : [FileKind.PASSING];
-    for (; clock.monotonicMs() - startMs < waitMs; await this.searchBrokers()) {
+    for (; clock.monotonicMs() - startMs < waitMs; await this.stored.searchBrokers()) {
       const waiting = having(...kinds);
-      if (waiting.length === 0 && ![...this.brokers.values()].some(({ isInFlux }) => isInFlux)) return;
+      if (waiting.length === 0 && !this.stored.brokers.some(({ isInFlux }) => isInFlux)) return;
       const segments = mayCompact ? waiting.flatMap(each => each.having(FileKind.SEGMENT)) : [];
       const what = segments.length > 0 ? 'compaction' : 'the removal of old files (file.delete.delay.ms)';
       const hold = segments.find(each => each.hold !== null)?.hold ?? '';
@@ -216,32 +175,9 @@ export class Erasure {
     );
   }
 
-  private async searchStore(): Promise<{ findings: Partial<Findings>; search?: StoreSearch }> {
-    const { client, store, topic: name, onProgress } = this.request;
-    const tiers = (await ifGiven(describeTier(client, name)))?.flatMap(({ state }) => state ?? []) ?? [];
-    const own = tiers.filter(({ noTierReason }) => noTierReason === null);
-    const unchecked = (reason: string) => ({ findings: { unchecked: [{ place: 'the store', reason }] } });
-    if (store === undefined) {
-      if (tiers.length > 0 && own.length === 0) return { findings: {} };
-      return unchecked(
-        "name a broker's configuration file after the topic, to search the tier and the backup",
-      );
-    }
-    const other = own.find(each => each.store !== '' && each.store !== store.segments.objects.name);
-    if (other !== undefined && !(await isOwnStore(client, store)))
-      return unchecked(`the file names ${store.segments.objects.name}, and the brokers use ${other.store}`);
-    const search = new StoreSearch(store, {
-      topic: this.topic,
-      keys: this.keys,
-      onProgress: bytes => onProgress(`Searched ${bytesText(bytes)} of the store`),
-    });
-    return { findings: await search.run(), search };
-  }
-
   /** Only readable records show how an encoded key is stored, so the advice names the bytes for later runs. */
-  private otherForms(store: StoreSearch | undefined): Partial<Findings> {
+  private otherForms(hasBinaryKeys: boolean): Partial<Findings> {
     const { request, found } = this;
-    const hasBinaryKeys = [store, ...this.brokers.values()].some(each => each?.hasBinaryKeys);
     const doubt = doubtAbout(request, { hasSchemas: request.hasSchemas, hasBinaryKeys });
     if (doubt === undefined) return {};
     const commands = Array.from(found.forms.keys(), key =>
@@ -280,7 +216,7 @@ export class Erasure {
       return this.request.executes && lagMs > 0 ? nowMs + lagMs : null;
     }
     if (!(numberOf('retention.ms') >= 0)) return null;
-    const segments = [...this.brokers.values()].flatMap(each => each.having(FileKind.SEGMENT));
+    const segments = this.stored.brokers.flatMap(each => each.having(FileKind.SEGMENT));
     const times = served.map(({ partition, lastOffset, lastTimestamp }) => {
       const known = segments.filter(each => each.partition === partition && each.lastOffset >= lastOffset);
       if (known.length > 0) return nowMs + Math.max(...known.map(({ expiresInMs }) => expiresInMs));
@@ -290,17 +226,13 @@ export class Erasure {
     return times.reduce((a, b) => Math.max(a, b), nowMs);
   }
 
-  private deletionsOf(
-    served: Served,
-    logStarts: ReadonlyMap<number, Offset>,
-    remoteEnds: ReadonlyMap<number, Offset> | undefined,
-  ): SoonerDeletion[] {
+  private deletionsOf(served: Served, logStarts: ReadonlyMap<number, Offset>): SoonerDeletion[] {
     return [...logStarts].flatMap(([partition, start]) => {
       const { records = 0, lastOffset = -1 } =
         served.partitions.find(each => each.partition === partition) ?? {};
       const servedEnd = add64(lastOffset, 1);
-      const ends = Array.from(this.brokers.values(), each => each.segmentsEndIn(partition));
-      const storedEnd = ends.reduce(max64, remoteEnds?.get(partition) ?? -1);
+      const ends = this.stored.brokers.map(each => each.segmentsEndIn(partition));
+      const storedEnd = ends.reduce(max64, this.stored.remoteEnds?.get(partition) ?? -1);
       const deletion = (before: Offset, ends: SoonerDeletion['ends']): SoonerDeletion => {
         const options = { before: `${partition}:${before}`, execute: true } as const;
         const command = this.request.suggest('odradek topic empty', [this.topic.name], options);
@@ -319,9 +251,4 @@ function searchLeaders(request: ErasureRequest): Promise<Served> {
   return findServed(client, decoders, { topic, key, keyFormat }, ({ readOffsets, totalOffsets }) =>
     onProgress(`Searched ${readOffsets} of ${counted(totalOffsets, 'offset')} of ${topic}`),
   );
-}
-
-/** A directory may be mounted at another path here. The store is the brokers' if it has their backup. */
-async function isOwnStore(client: ClusterClient, { segments, root }: BackupStore): Promise<boolean> {
-  return (await listBackups(segments.objects, root, await backupNameOf(client))).size > 0;
 }

@@ -1,16 +1,17 @@
 import { ToolError } from '../../common/base/tool-error.ts';
 import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
+import { isLetterOf } from '../../common/record/key-search.ts';
 import type { Decoders } from '../decoding/decoders.ts';
 import { counted } from '../diagnosis/counted.ts';
 import { search } from '../search/search.ts';
 import type { SearchEnd, SearchProgress } from '../search/search-events.ts';
-import type { HeaderCondition } from '../search/search-query.ts';
 import type { ServedRecords } from './erasure-report.ts';
 import { fixedFormsOf, type ShownKey } from './stored-key.ts';
 
 export interface KeyQuery extends ShownKey {
   readonly topic: string;
-  readonly headers?: readonly HeaderCondition[];
+  /** If there are any, only the dead letters of these topics count. */
+  readonly origins?: readonly string[];
 }
 
 /** The records of a key that the leaders serve. */
@@ -28,7 +29,7 @@ export interface Served {
 export async function findServed(
   client: ClusterClient,
   decoders: Decoders,
-  query: KeyQuery,
+  { origins = [], ...query }: KeyQuery,
   onProgress: (progress: SearchProgress) => void,
 ): Promise<Served> {
   const fixed = fixedFormsOf(query);
@@ -42,11 +43,18 @@ export async function findServed(
     onlyCommitted: false,
   })) {
     if (event.type === 'progress') onProgress(event);
-    // A key of another size is undecodable in a fixed format, and cannot be the wanted one.
-    if (event.type === 'end')
-      problems = problemsOf(fixed === undefined ? event : { ...event, undecodable: 0 });
+    if (event.type === 'end') {
+      problems = problemsOf({
+        ...event,
+        // A key of another size is undecodable in a fixed format, and cannot be the wanted one.
+        ...(fixed !== undefined && { undecodable: 0 }),
+        // A retry topic may always have waiting letters. They get no tombstones, and the search of the files sees them.
+        ...(origins.length > 0 && { waitingOffsets: 0 }),
+      });
+    }
     if (event.type !== 'hit') continue;
     const { partition, offset, timestamp, key, value, headers } = event.record;
+    if (origins.length > 0 && !isLetterOf(origins, headers)) continue;
     // The search takes its key as text and as the digits of a binary key, whatever the format. An erasure must not.
     if (fixed?.some(each => each.equals(key!)) === false) continue;
     if (fixed === undefined && event.key.format === 'hex' && !key!.equals(Buffer.from(query.key))) {

@@ -10,7 +10,13 @@ import { add64, type Offset } from '../../common/base/int64.ts';
 import { mapLimited } from '../../common/base/slots.ts';
 import type { TopicState } from '../../common/client/admin/topics.ts';
 import { tierConfigOf } from '../../common/config/tier/tier-config.ts';
-import { type KeyHits, noKeyHits, searchAll, searchBatch } from '../../common/record/key-search.ts';
+import {
+  type KeyHits,
+  noKeyHits,
+  searchAll,
+  searchBatch,
+  type WantedRecords,
+} from '../../common/record/key-search.ts';
 import { counted } from '../diagnosis/counted.ts';
 import type { BackupStore } from '../restore/source/restore-source.ts';
 import { checkedBatchesOf } from '../restore/source/segment-batches.ts';
@@ -27,7 +33,7 @@ interface Range extends Pick<Piece, 'object' | 'position' | 'sizeInBytes'> {
 
 export interface StoreQuery {
   readonly topic: TopicState;
-  readonly keys: readonly Buffer[];
+  readonly wanted: WantedRecords;
   onProgress(readBytes: number): void;
 }
 
@@ -71,7 +77,7 @@ export class StoreSearch {
 
   private async searchTier(): Promise<void> {
     const { segments, node } = this.store;
-    const { topic, keys } = this.query;
+    const { topic, wanted } = this.query;
     const notes = await listNotes(segments.objects, tierConfigOf(node.config)!.keyPrefix);
     const onCorrupt = (reason: string): void => void this.unchecked.push({ place: 'the tier', reason });
     await mapLimited(topic.partitions, DOWNLOADS_AT_ONCE, async ({ partition }) => {
@@ -80,7 +86,7 @@ export class StoreSearch {
         const note = notes.find(each => each.segment?.id === segment.id);
         const hits = noKeyHits();
         await unlessRemoved(async () => {
-          for await (const batch of checkedBatchesOf(segments, segment)) searchBatch(batch, keys, hits);
+          for await (const batch of checkedBatchesOf(segments, segment)) searchBatch(batch, wanted, hits);
         });
         if (!this.count(hits, { ...segment, partition }, `a remote segment of partition ${partition}`))
           continue;
@@ -109,7 +115,7 @@ export class StoreSearch {
       for (const range of ranges) {
         const hits = searchAll(
           bytes.subarray(range.position, range.position + range.sizeInBytes),
-          this.query.keys,
+          this.query.wanted,
         );
         if (this.count(hits, range, folder.placeOf(key))) having.push(range);
       }

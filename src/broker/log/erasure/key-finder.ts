@@ -2,7 +2,7 @@ import { Slots } from '../../../common/base/slots.ts';
 import { allowsCompaction } from '../../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { FindKeyRequest, SearchedFile } from '../../../common/protocol/messages/30014-find-key.ts';
-import { addKeyHits, noKeyHits } from '../../../common/record/key-search.ts';
+import { addKeyHits, noKeyHits, type WantedRecords } from '../../../common/record/key-search.ts';
 import { isDiskError } from '../disk/log-directory-state.ts';
 import type { LogManager } from '../directories/log-manager.ts';
 import { SEARCH_TASK, type SearchStep, type SearchStepResult } from './search-task.ts';
@@ -11,6 +11,7 @@ import { listTopicFiles, type TopicFile } from './topic-files.ts';
 /** A request begins no further read of a log after this time. */
 const READ_MS = 2_000;
 const KEYS_MAX = 16;
+const ORIGINS_MAX = 10_000;
 const KEY_MAX_BYTES = 1024 * 1024;
 
 /** Serves FindKey. It reads for one request at a time, so that it occupies one worker at most. */
@@ -23,15 +24,17 @@ export class KeyFinder {
   }
 
   /** Rejects with INVALID_REQUEST or KAFKA_STORAGE_ERROR. */
-  async find({ topic, keys, read, closedPartitions }: FindKeyRequest) {
+  async find({ topic, keys, origins, read, closedPartitions }: FindKeyRequest) {
     if (keys.length > KEYS_MAX || keys.some(({ bytes }) => bytes.length > KEY_MAX_BYTES))
       throw new KafkaError(Errors.INVALID_REQUEST, `it has more than ${KEYS_MAX} keys, or one of over 1 MiB`);
-    const copies = keys.map(({ bytes }) => new Uint8Array(bytes));
+    if (origins.length > ORIGINS_MAX)
+      throw new KafkaError(Errors.INVALID_REQUEST, `it has more than ${ORIGINS_MAX} origins of dead letters`);
+    const wanted = { keys: keys.map(({ bytes }) => new Uint8Array(bytes)), origins };
     const positions = new Map(read.map(({ id, position }) => [id, position]));
     const { background } = this.logs.environment.runtime.turns;
     await background.each(new Set(closedPartitions), partition => this.close(topic, partition));
     try {
-      return await this.turn.run(() => this.search(topic, copies, positions));
+      return await this.turn.run(() => this.search(topic, wanted, positions));
     } catch (error) {
       throw isDiskError(error) ? new KafkaError(Errors.KAFKA_STORAGE_ERROR, error.message) : error;
     }
@@ -44,7 +47,7 @@ export class KeyFinder {
     else if (log.segments.active.writtenBytes > 0 && !log.holds.isStopped('retention')) log.roll();
   }
 
-  private async search(topic: string, keys: readonly Uint8Array[], positions: ReadonlyMap<string, number>) {
+  private async search(topic: string, wanted: WantedRecords, positions: ReadonlyMap<string, number>) {
     const { logs } = this;
     const { clock } = logs.environment.runtime;
     const listing = await listTopicFiles(logs, topic);
@@ -62,7 +65,7 @@ export class KeyFinder {
       let position = from;
       while (isComplete && position < file.sizeInBytes) {
         const isLate = journal === undefined && clock.monotonicMs() > untilMs;
-        const result = isLate ? undefined : await this.step(file, { keys, position, journal });
+        const result = isLate ? undefined : await this.step(file, { wanted, position, journal });
         isComplete = result !== undefined;
         if (result === undefined) break;
         position = result.position;

@@ -4,6 +4,7 @@ import {
   SEARCHED_BATCH_MAX_BYTES,
   searchAll,
   searchBatches,
+  type WantedRecords,
 } from '../../../common/record/key-search.ts';
 import { BATCH_LENGTH_POSITION, LOG_OVERHEAD } from '../../../common/record/record-batch.ts';
 import type { DiskError, DiskFile, TaskEffects } from '../../../common/runtime/runtime.ts';
@@ -19,7 +20,7 @@ const STEP_BYTES = 4 * 1024 * 1024;
 
 export interface SearchStep {
   readonly path: string;
-  readonly keys: readonly Uint8Array[];
+  readonly wanted: WantedRecords;
   /** The start of a batch. */
   readonly position: number;
   readonly end: number;
@@ -47,15 +48,15 @@ export function searchFile(step: SearchStep, { disk }: TaskEffects): SearchStepR
   }
 }
 
-function searchLog(file: DiskFile, { keys, position, end }: SearchStep): SearchStepResult {
+function searchLog(file: DiskFile, { wanted, position, end }: SearchStep): SearchStepResult {
   const hits = noKeyHits();
   const left = end - position;
   const bytes = read(file, position, Math.min(STEP_BYTES, left));
-  let length = searchBatches(bytes, keys, hits);
+  let length = searchBatches(bytes, wanted, hits);
   if (length === 0 && bytes.length >= LOG_OVERHEAD) {
     const size = LOG_OVERHEAD + bytes.readInt32BE(BATCH_LENGTH_POSITION);
     if (size > bytes.length && size <= Math.min(left, SEARCHED_BATCH_MAX_BYTES))
-      length = searchBatches(read(file, position, size), keys, hits);
+      length = searchBatches(read(file, position, size), wanted, hits);
   }
   if (length === 0) hits.unreadableBytes = left;
   return { position: position + (length || left), hits };
@@ -63,13 +64,13 @@ function searchLog(file: DiskFile, { keys, position, end }: SearchStep): SearchS
 
 function searchJournal(
   file: DiskFile,
-  { keys, end }: SearchStep,
+  { wanted, end }: SearchStep,
   { id, otherTokens }: NonNullable<SearchStep['journal']>,
 ): SearchStepResult {
   const hits = noKeyHits();
   for (const frame of framesIn(read(file, 0, end), Buffer.from(id, 'hex'))) {
     for (const { token, chunks } of entriesOf(frame))
-      if (!otherTokens.has(token)) for (const chunk of chunks) searchAll(chunk, keys, hits);
+      if (!otherTokens.has(token)) for (const chunk of chunks) searchAll(chunk, wanted, hits);
   }
   return { position: end, hits };
 }

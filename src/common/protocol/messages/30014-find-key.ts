@@ -11,6 +11,8 @@ export const FindKeyRequest = message(
     topic: f('string', '0+', { entityType: 'topicName' }),
     /** The forms in which the key may be stored. */
     keys: f(array(struct('Key', { bytes: f('bytes', '0+') })), '0+'),
+    /** If there are any, only the dead letters of these topics count. */
+    origins: f(array('string'), '0+'),
     /** From earlier responses. */
     read: f(array(struct('ReadFile', { id: f('string', '0+'), position: f('float64', '0+') })), '0+'),
     /** The broker closes the active segments of these partitions. If the topic is compacted, it compacts them now. */

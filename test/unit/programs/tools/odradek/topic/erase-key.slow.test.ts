@@ -212,14 +212,46 @@ test('it names stray replicas, bytes that it cannot read, and dead letters', {
   writeFileSync(join(folder, 'aside-0-1.bytes'), 'no batch, but longer than the header of one');
   const { remains, unchecked, gone } = await erase('jobs --key c7 --execute');
   expect(gone).toEqual(['what consumers can read']);
-  expect(remains).toMatchObject([
+  // The journal may have the letter too.
+  expect(remains.filter(({ detail }) => !detail.includes('go by themselves'))).toMatchObject([
     { place: 'broker 1', until: null, detail: expect.stringContaining('-stray') },
     {
       place: 'the dead letters in dlq.jobs',
       detail: expect.stringMatching(/^1 letter .* odradek topic erase dlq.jobs/),
     },
+    { place: 'the dead letters in dlq.jobs (broker 1)', detail: expect.stringMatching(/^1 record/) },
   ]);
   expect(unchecked).toEqual([{ place: 'broker 1', reason: expect.stringContaining('aside-0-1.bytes') }]);
+});
+
+test('it finds dead letters that are no longer served in the files and in the backup', {
+  timeout: 120_000,
+}, async () => {
+  const settings = [`backup.key=${BACKUP_KEY}`, 'backup.interval.ms=500', 'backup.history.ms=2000'];
+  const { must, erase, having, site, directory } = await open(1, settings);
+  await must('topic create jobs');
+  await must('topic create dlq.jobs -c errors.deadletterqueue.group.enable=true');
+  await must(`produce dlq.jobs -H __dlq.errors.topic=jobs -K : c7:${SECRET} c8:other`);
+  await expect.poll(() => having().some(path => path.startsWith(directory)), SOON).toBe(true);
+  await awaitBackup(directory, [1]);
+  const points = (options: string) => site.run(`odradek cluster points cluster/1.properties ${options}`);
+  expect(await points('--pin audit')).toMatchObject({ exitCode: 0 });
+  await must('topic empty dlq.jobs --before 0:1 --execute');
+  const check = () => erase('jobs cluster/1.properties --key c7');
+  const [onDisk, pinned] = ['broker 1', 'the pin audit'].map(
+    each => `the dead letters in dlq.jobs (${each})`,
+  );
+  const report = await check();
+  expect(report.places).toEqual(expect.arrayContaining([onDisk, pinned]));
+  expect(report.remains[0]!.detail).toContain('odradek topic erase dlq.jobs cluster/1.properties --key c7');
+
+  await must('topic empty dlq.jobs --execute');
+  await expect.poll(async () => (await check()).places, SOON).not.toContain(onDisk);
+  expect((await check()).places).toContain(pinned);
+  expect((await erase('jobs --key c7')).unchecked.map(({ place }) => place)).toEqual([
+    'the store',
+    'the dead letters in dlq.jobs (the store)',
+  ]);
 });
 
 test('it never takes a text for the digits of a binary key, and produce writes tombstones', {
