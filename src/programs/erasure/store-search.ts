@@ -79,20 +79,29 @@ export class StoreSearch {
     const { segments, node } = this.store;
     const { topic, wanted } = this.query;
     const notes = await listNotes(segments.objects, tierConfigOf(node.config)!.keyPrefix);
-    const onCorrupt = (reason: string): void => void this.unchecked.push({ place: 'the tier', reason });
+    const onUnread = (reason: string): void => void this.unchecked.push({ place: 'the tier', reason });
+    const onPartial = (name: string): void =>
+      onUnread(`${name} is being uploaded or removed, and cannot be read. Check again later`);
     await mapLimited(topic.partitions, DOWNLOADS_AT_ONCE, async ({ partition }) => {
       const id = { topicId: topic.id, topic: topic.name, partition };
-      for (const segment of await segments.list(id, () => undefined, onCorrupt)) {
+      const listed = await segments.list(id, () => undefined, onUnread, onPartial);
+      let hasRemoved = false;
+      for (const segment of listed) {
         const note = notes.find(each => each.segment?.id === segment.id);
         const hits = noKeyHits();
-        await unlessRemoved(async () => {
+        const isRead = await unlessRemoved(async () => {
           for await (const batch of checkedBatchesOf(segments, segment)) searchBatch(batch, wanted, hits);
+          return true;
         });
+        hasRemoved ||= isRead === undefined;
         if (!this.count(hits, { ...segment, partition }, `a remote segment of partition ${partition}`))
           continue;
         if (note !== undefined) this.notes.push(note);
         else this.segmentEnds.set(partition, add64(segment.endOffset, 1));
       }
+      // The records of a segment are the last of its objects to go.
+      if (hasRemoved)
+        await segments.list(id, known => listed.find(each => each.id === known), onUnread, onPartial);
     });
     if (this.segmentEnds.size === 0) return;
     const detail = 'Remote segments, until retention or a deletion has passed their last offset.';

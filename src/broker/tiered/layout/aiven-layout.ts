@@ -133,7 +133,9 @@ export class AivenLayout implements SegmentStore {
     return this.objects.removeAll(this.prefix + folderOf(partition));
   }
 
-  list(...[partition, known, onCorrupt]: Parameters<SegmentStore['list']>): Promise<RemoteSegment[]> {
+  list(
+    ...[partition, known, onCorrupt, onPartial]: Parameters<SegmentStore['list']>
+  ): Promise<RemoteSegment[]> {
     const describe = async (listed: ListedSegment): Promise<RemoteSegment | undefined> => {
       if (!listed.sizes.has(MANIFEST)) return undefined;
       const missing = [LOG, INDEXES].find(ending => !listed.sizes.has(ending));
@@ -142,7 +144,7 @@ export class AivenLayout implements SegmentStore {
       const segment = known(listed.id) ?? (await this.describe(partition, listed));
       return { ...segment, state: SegmentState.COPY_FINISHED };
     };
-    return listSegments(this.objects, this.prefix + folderOf(partition), describe, onCorrupt);
+    return listSegments(this.objects, this.prefix + folderOf(partition), describe, onCorrupt, onPartial);
   }
 
   private async describe(

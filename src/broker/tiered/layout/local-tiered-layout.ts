@@ -102,7 +102,9 @@ export class LocalTieredLayout implements SegmentStore {
     return this.objects.removeAll(this.folderOf(partition));
   }
 
-  list(...[partition, known, onCorrupt]: Parameters<SegmentStore['list']>): Promise<RemoteSegment[]> {
+  list(
+    ...[partition, known, onCorrupt, onPartial]: Parameters<SegmentStore['list']>
+  ): Promise<RemoteSegment[]> {
     const describe = async (listed: ListedSegment): Promise<RemoteSegment | undefined> => {
       if (!listed.sizes.has(ENDINGS.leaderEpochs)) return undefined;
       if (!listed.sizes.has(LOG))
@@ -110,7 +112,7 @@ export class LocalTieredLayout implements SegmentStore {
       const segment = known(listed.id) ?? (await this.describe(partition, listed));
       return segment && { ...segment, state: SegmentState.COPY_FINISHED };
     };
-    return listSegments(this.objects, this.folderOf(partition), describe, onCorrupt);
+    return listSegments(this.objects, this.folderOf(partition), describe, onCorrupt, onPartial);
   }
 
   /** Derives the description from the files. Returns `undefined` for a segment without records. */

@@ -34,6 +34,7 @@ export async function listSegments(
   folder: string,
   describe: (listed: ListedSegment) => Promise<RemoteSegment | undefined>,
   onCorrupt: (message: string) => void,
+  onPartial?: (name: string) => void,
 ): Promise<RemoteSegment[]> {
   const listed = new Map<string, ListedSegment & { sizes: Map<string, number> }>();
   for (const { key, sizeInBytes } of await objects.list(folder)) {
@@ -45,13 +46,17 @@ export async function listSegments(
     if (!listed.has(stem)) listed.set(stem, { stem, startOffset, id: id!, sizes: new Map() });
     listed.get(stem)!.sizes.set(ending!, sizeInBytes);
   }
-  const segments = await mapLimited([...listed.values()], DESCRIPTIONS_AT_ONCE, each =>
-    describe(each).catch((error: unknown) => {
+  const segments = await mapLimited([...listed.values()], DESCRIPTIONS_AT_ONCE, async each => {
+    try {
+      const segment = await describe(each);
+      if (segment === undefined && each.sizes.get('.log')) onPartial?.(`${objects.name}/${each.stem}.log`);
+      return segment;
+    } catch (error) {
       if (!(error instanceof StoreError) || !['corrupt', 'not-found'].includes(error.failure)) throw error;
       onCorrupt(error.message);
       return undefined;
-    }),
-  );
+    }
+  });
   return segments.filter(each => each !== undefined).sort((a, b) => compare64(a.startOffset, b.startOffset));
 }
 

@@ -43,10 +43,12 @@ export interface SegmentStore {
   /**
    * The completely uploaded segments of a partition, from the store alone, in the state COPY_FINISHED. `known` returns
    * a segment whose description need not be downloaded. `onCorrupt` gets a message for each one that is left out.
+   * `onPartial` gets the name of each object with records whose upload or removal has not finished.
    */
   list(
     partition: TopicIdPartition,
     known: (id: RemoteSegment['id']) => RemoteSegment | undefined,
     onCorrupt: (message: string) => void,
+    onPartial?: (name: string) => void,
   ): Promise<RemoteSegment[]>;
 }

@@ -1,5 +1,5 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ErasureReport } from '../../../../../../src/programs/erasure/erasure-report.ts';
 import {
@@ -182,6 +182,8 @@ test('it finds a remote segment below the log start, and follows its deletion', 
       { before: 2, ends: 'stored' },
     ],
   });
+  const [object] = having();
+  const bytes = readFileSync(object!);
   await must('topic empty events --before 0:1 --execute');
   const report = await erase('events cluster/1.properties --key c7');
   expect(report).toMatchObject({
@@ -194,6 +196,14 @@ test('it finds a remote segment below the log start, and follows its deletion', 
     .poll(async () => (await erase('events cluster/1.properties --key c7')).isGone, SOON)
     .toBe(true);
   expect(having()).toEqual([]);
+
+  // A removal that was interrupted leaves the records without their manifest.
+  mkdirSync(dirname(object!), { recursive: true });
+  writeFileSync(object!, bytes);
+  expect(await erase('events cluster/1.properties --key c7')).toMatchObject({
+    isGone: false,
+    unchecked: [{ place: 'the tier', reason: expect.stringContaining(basename(object!)) }],
+  });
 });
 
 test('it names stray replicas, bytes that it cannot read, and dead letters', {
