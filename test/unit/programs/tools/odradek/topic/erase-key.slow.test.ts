@@ -2,6 +2,7 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ErasureReport } from '../../../../../../src/programs/erasure/erasure-report.ts';
+import { atBroker, snippetWith } from '../../../../../support/manual/document-snippets.ts';
 import {
   awaitBackup,
   BACKUP_KEY,
@@ -133,6 +134,18 @@ test('a key is erased on three nodes with a backup, of which one is down, and no
     ({ value }) => value?.toString() ?? null,
   );
   expect(values.filter(value => value !== null).sort()).toEqual(['another', 'other']);
+});
+
+test("the manual's commands show a key, and then erase it", { timeout: 120_000 }, async () => {
+  const { must, having, site, address } = await open(1, []);
+  await must('topic create customers -c cleanup.policy=compact');
+  await must(`produce customers -K : c7:${SECRET}`);
+  const text = atBroker(snippetWith('odradek topic erase customers server'), address);
+  const [show, execute] = text.replaceAll('server.properties', 'cluster/1.properties').split('\n');
+  expect(await site.run(show!)).toMatchObject({ exitCode: 2 });
+  expect(having()).not.toEqual([]);
+  expect(await site.run(execute!)).toMatchObject({ exitCode: 0 });
+  expect(having()).toEqual([]);
 });
 
 test('on a topic that is not compacted it deletes nothing, and its advice removes the bytes', {
