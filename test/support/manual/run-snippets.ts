@@ -19,11 +19,11 @@ const QUESTIONS =
 /** Packages that the project does not have. */
 const OTHER_PACKAGES = /@(opentelemetry|confluentinc|platformatic)\//;
 
-/** A runbook begins with its title. Like the pages on the tier and the backup, it needs a cluster of its own. */
+/** A runbook begins with its title. Like the pages on the tier, the backup and erasure, it needs a cluster of its own. */
 export function questionsOf(checkout: string): Snippet[] {
   return documentSnippets(checkout).filter(
     ({ place, text }) =>
-      QUESTIONS.test(text) && !text.startsWith('# ') && !/TIERED-STORAGE|BACKUP|RESTORE/.test(place),
+      QUESTIONS.test(text) && !text.startsWith('# ') && !/TIERED-STORAGE|BACKUP|RESTORE|ERASURE/.test(place),
   );
 }
 
