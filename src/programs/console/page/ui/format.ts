@@ -71,6 +71,47 @@ export function zonedTime(ms: Long): string {
   return `${localTime(ms)} ${parts.find(part => part.type === 'timeZoneName')!.value}`;
 }
 
+/** {@link zonedTime} to the second. */
+export function zonedSecond(ms: number): string {
+  return zonedTime(String(ms)).replace(/\.\d{3}/, '');
+}
+
+/** The two forms in which the server writes a time. The value of a command's option is no such time. */
+const TOLD_TIME =
+  /(?<=^|[\s(])(?<!--[\w-]+ )(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)(?:\.\d{3})?(?:Z| UTC([+-]\d\d:\d\d)?)/g;
+
+/** A text of the server, with its times in the page's time zone. */
+export function withLocalTimes(text: string): string {
+  return text.replace(TOLD_TIME, (whole, date, time, offset = 'Z') => {
+    const ms = Date.parse(`${date}T${time}${offset}`);
+    return Number.isNaN(ms) ? whole : zonedSecond(ms);
+  });
+}
+
+/** The milliseconds in the unit that a word of a key's name stands for. */
+const KEY_UNITS: Readonly<Record<string, number>> = {
+  ms: 1,
+  secs: 1000,
+  seconds: 1000,
+  minutes: 60_000,
+  hours: 3_600_000,
+};
+
+/** The value of a setting in words, such as `7 days` or `1.0 GiB`; `undefined` if the number says as much. */
+export function meaningOf(key: string, value: string): string | undefined {
+  if (!/^-?\d+$/.test(value)) return undefined;
+  const amount = Number(value);
+  const unit = /(?:^|\.)(ms|secs|seconds|minutes|hours|bytes)(?:\.m(?:ax|in))?$/.exec(
+    key.replace(/Ms$/, '.ms'),
+  )?.[1];
+  if (unit === undefined) return undefined;
+  const isEndless = amount > Number.MAX_SAFE_INTEGER || (amount === -1 && key.includes('retention'));
+  if (unit === 'bytes') return isEndless ? 'no limit' : amount >= 1000 ? size(amount) : undefined;
+  if (isEndless) return key.includes('retention') ? 'forever' : 'no limit';
+  const ms = amount * KEY_UNITS[unit]!;
+  return ms >= 1000 ? duration(ms) : undefined;
+}
+
 /** `0–3, 7` for 0, 1, 2, 3 and 7. */
 export function ranges(numbers: readonly (number | bigint)[]): string {
   const runs: [bigint, bigint][] = [];

@@ -1,6 +1,7 @@
 /* The small pieces that views are made of. */
 import { h } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { withLocalTimes } from './format.ts';
 import { html, type View } from './html.ts';
 import { type IconName, icon } from './icon.ts';
 
@@ -81,7 +82,12 @@ export function notice(tone: Tone, body: View, action?: View): View {
 export function prose(text: string): View {
   const [, words = text, code] =
     text.match(/^(.*?: )((?:odradek|kafka-[a-z-]+\.sh|sudo|systemctl|journalctl) [^\n]*)$/s) ?? [];
-  return html`<p>${words}${code && html`<code>${code}</code>`}</p>`;
+  return html`<p>${withLocalTimes(words)}${code && html`<code>${code}</code>`}</p>`;
+}
+
+/** The sentences that say what a list or a figure leaves out. */
+export function warnings(notes: readonly string[] = []): View {
+  return notes.length > 0 && notice('warn', notes.map(prose));
 }
 
 /** Names with their values, in two columns. */
@@ -108,8 +114,12 @@ export function meter(text: View, share: number, tone?: Tone | 'violet'): View {
 export function firstFew(items: View[], list: (items: View[]) => View): View {
   const few = 4;
   if (items.length <= few + 1) return list(items);
-  const rest = html`<details><summary>${items.length - few} more</summary>${list(items.slice(few))}</details>`;
-  return [list(items.slice(0, few)), rest];
+  return [list(items.slice(0, few)), folded(`${items.length - few} more`, list(items.slice(few)))];
+}
+
+/** Shows `body` after a click on `label`. */
+export function folded(label: string, body: View): View {
+  return html`<details><summary>${label}</summary>${body}</details>`;
 }
 
 /** Puts commas between the items. */
