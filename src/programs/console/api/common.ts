@@ -63,6 +63,8 @@ export interface Page<Row> {
   rows: Row[];
   /** The number of rows that pass the filter. */
   total: number;
+  /** Says what the list leaves out, such as the rows of a broker that does not answer. Left out if it is whole. */
+  notes?: string[];
 }
 
 export interface Session {

@@ -6,7 +6,7 @@ import { type Answer, REFRESH_MS, useAnswer } from '../state/use-answer.ts';
 import { filterBox } from './fields.ts';
 import { count, counted } from './format.ts';
 import { html, type View } from './html.ts';
-import { button } from './parts.ts';
+import { button, warnings } from './parts.ts';
 import { empty, loaded } from './states.ts';
 import { type Column, type Order, table } from './table.ts';
 
@@ -46,8 +46,10 @@ export function usePagedTable<Route extends PagedRoute>(
   const paging = { filter, sort: order.sort, descending: order.descending, skip, limit: PAGE_ROWS };
   const answer = useAnswer(route, { ...request, ...paging }, REFRESH_MS) as Answer<Page<RowOf<Route>>>;
 
-  const show = ({ rows, total }: Page<RowOf<Route>>): View => {
+  const show = ({ rows, total, notes }: Page<RowOf<Route>>): View => {
     if (rows.length > 0) return [table(`${noun}s`, columns(rows), rows, order), pager(skip, total, noun)];
+    if (notes !== undefined && total === 0)
+      return empty(`No ${noun} is known`, 'The list may be incomplete.');
     if (filter === undefined && total === 0) return none;
     const showAll = button('Show all', () => changeQuery({ filter: undefined, skip: undefined }));
     if (total > 0)
@@ -56,7 +58,7 @@ export function usePagedTable<Route extends PagedRoute>(
   };
   return html`<section class="card">
     <div class="card-head row">${filterBox(`Filter ${noun}s`)}${tools}</div>
-    ${loaded(answer, show)}
+    ${loaded(answer, page => [warnings(page.notes), show(page)])}
   </section>`;
 }
 
