@@ -6,7 +6,20 @@ import { ifGiven } from './refusals.ts';
 
 /** The mirror of which `topic` is a copy; `undefined` also if the user may not describe the topic's configuration. */
 export async function mirrorOf(client: ClusterClient, topic: string): Promise<string | undefined> {
-  return copyRecordOf((await ifGiven(mirrorStates(client, [topic])))?.get(topic))?.mirror;
+  return (await mirrorsOf(client, [topic])).get(topic);
+}
+
+/** {@link mirrorOf} for several topics, by the names of those that are copies. */
+export async function mirrorsOf(
+  client: ClusterClient,
+  topics: readonly string[],
+): Promise<Map<string, string>> {
+  const mirrors = new Map<string, string>();
+  for (const [topic, state] of (await ifGiven(mirrorStates(client, topics))) ?? []) {
+    const record = copyRecordOf(state);
+    if (record !== undefined) mirrors.set(topic, record.mirror);
+  }
+  return mirrors;
 }
 
 export function copyText(topic: string, mirror: string): string {

@@ -55,7 +55,7 @@ export type Committed = 'some' | 'none' | 'none-so-far';
 /**
  * Looks for a committed record in each range, by {@link partitionKey}. The ranges are in different partitions, and end
  * at or before the last stable offset. A range of which nothing can be read is absent. `times` has the timestamp of the
- * first batch with such a record.
+ * first such record.
  */
 export async function findCommitted(
   client: ClusterClient,
@@ -65,10 +65,15 @@ export async function findCommitted(
   const found = new Map<string, Committed>(ranges.map(range => [keyOf(range), 'none']));
   const options = { limit: FOR_CAUSES, onlyCommitted: true };
   const { stops } = await scan(client, ranges, options, (range, batch, isSkipped) => {
-    const isGiven = !isSkipped && batch.count > 0;
-    if (isGiven) found.set(keyOf(range), 'some');
-    if (isGiven && batch.maxTimestamp >= 0) times.set(keyOf(range), Number(batch.maxTimestamp));
-    return isGiven;
+    if (isSkipped || batch.count === 0) return false;
+    found.set(keyOf(range), 'some');
+    try {
+      const timestamp = recordFrom(batch, range.offset)?.timestamp ?? -1;
+      if (timestamp >= 0) times.set(keyOf(range), timestamp);
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+    }
+    return true;
   });
   for (const [range, stop] of stops) {
     if (stop > range.offset) found.set(keyOf(range), 'none-so-far');
@@ -208,10 +213,8 @@ export async function findFirstRecord(
       for (const batch of batchesOf(fetched.bytes)) {
         const isSkipped = filter.skips(batch);
         if (isSkipped && !batch.isControlBatch) maxBytes = ANSWER_BYTES;
-        for (const each of isSkipped ? [] : batch.records(DECOMPRESSED_MAX_BYTES)) {
-          if (each.offset >= position.offset)
-            return { ...found, record: { offset: each.offset, timestamp: Number(each.timestamp) } };
-        }
+        const record = isSkipped ? undefined : recordFrom(batch, position.offset);
+        if (record !== undefined) return { ...found, record };
         offset = batch.nextOffset;
       }
     } catch (error) {
@@ -220,6 +223,13 @@ export async function findFirstRecord(
     }
   }
   return { ...found, isUnstable: false };
+}
+
+/** The first record of a batch at or after `offset`. Throws `MalformedError` if the batch cannot be read. */
+function recordFrom(batch: RecordBatch, offset: Offset): FirstRecord['record'] {
+  for (const each of batch.records(DECOMPRESSED_MAX_BYTES))
+    if (each.offset >= offset) return { offset: each.offset, timestamp: Number(each.timestamp) };
+  return undefined;
 }
 
 async function fetchOnce(

@@ -19,6 +19,8 @@ export interface CopySummary {
 }
 
 export interface MirrorSummary extends CopySummary {
+  /** The mirror is meant to copy, but all its partitions wait, as they do for a source that is down. */
+  readonly isWaiting: boolean;
   readonly topics: readonly (CopySummary & { readonly name: string })[];
   /** The findings of the coordinator and of the partitions. Partitions with one reason share a note. */
   readonly notes: readonly MirrorNote[];
@@ -35,16 +37,26 @@ export function summarizeMirror(mirror: MirrorStatus): MirrorSummary {
   }));
   const whole = summaryOf(mirror.partitions);
   const notes = [...byTopic].flatMap(([topic, partitions]) => notesOf(mirror.name, topic, partitions));
-  // One stopped topic does not stop the mirror.
-  const state = mirror.partitions.some(each => each.isFirstCopy && each.state !== 'stopped')
-    ? 'first copy'
-    : 'copying';
+  const activity = mirror.state === 'copying' ? activityOf(mirror) : mirror.state;
+  // People wait for the end of a first copy, so it keeps its name while it stands still.
+  const isFirstCopy =
+    mirror.state === 'copying' &&
+    mirror.partitions.some(each => each.isFirstCopy && each.state !== 'stopped');
   return {
     ...whole,
-    state: mirror.state === 'copying' ? state : mirror.state,
+    state: isFirstCopy ? 'first copy' : activity,
+    isWaiting: activity === 'waiting',
     topics,
     notes: [...notes, ...leftOutNotes(mirror), ...mirror.notes],
   };
+}
+
+/** The state of a mirror that is meant to copy. It copies as long as one of its partitions does. */
+function activityOf({ partitions, notes }: MirrorStatus): string {
+  if (partitions.length === 0) return notes.some(({ level }) => level === 'problem') ? 'waiting' : 'copying';
+  const running = partitions.filter(({ state }) => state !== 'stopped');
+  if (running.length === 0) return 'stopped';
+  return running.every(({ state }) => state === 'waiting') ? 'waiting' : 'copying';
 }
 
 /** Names the partitions and groups that the last checkpoint has left out, and what that means. It needs no source. */

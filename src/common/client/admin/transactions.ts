@@ -17,15 +17,24 @@ import {
   takeTransactionalId,
 } from '../cluster/coordinator.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
-import { type ClusterClient, failOn, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
+import {
+  type ClusterClient,
+  failOn,
+  RefusedError,
+  REQUEST_TIMEOUT_MS,
+  topLevel,
+} from '../cluster/cluster-client.ts';
 import { describeCluster, nodeAddress } from '../cluster/cluster-nodes.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
+import type { HostAndPort } from '../connection/network-client.ts';
 import { mirrorStates } from './configs.ts';
 
 type TransactionState = Infer<typeof DescribeTransactionsResponse>['transactionStates'][number];
 export type ProducerState = Infer<
   typeof DescribeProducersResponse
 >['topics'][number]['partitions'][number]['activeProducers'][number];
+
+type Broker = HostAndPort & { readonly id: number };
 
 export interface ListedTransaction {
   readonly transactionalId: string;
@@ -46,35 +55,40 @@ export interface TransactionFilter {
 /** Lists the transactional ids, sorted by coordinator and id. */
 export async function listTransactions(
   client: ClusterClient,
-  { olderThanMs, pattern, producerIds = [] }: TransactionFilter = {},
+  filter: TransactionFilter = {},
 ): Promise<ListedTransaction[]> {
   const { brokers } = await describeCluster(client, { withFenced: false });
-  const answers = await Promise.all(
-    brokers.map(async broker => {
-      const { transactionStates } = await client.askAt(
-        broker,
-        `list the transactions of broker ${broker.id}`,
-        LIST_TRANSACTIONS,
-        {
-          stateFilters: [],
-          producerIdFilters: [...producerIds],
-          ...(olderThanMs === undefined ? {} : { durationFilter: olderThanMs }),
-          ...(pattern === undefined ? {} : { transactionalIdPattern: pattern }),
-        },
-        topLevel,
-      );
-      return transactionStates.map(({ transactionalId, producerId, transactionState }) => ({
-        transactionalId,
-        producerId,
-        state: transactionState,
-        coordinator: broker.id,
-      }));
-    }),
-  );
+  const answers = await Promise.all(brokers.map(broker => listTransactionsAt(client, broker, filter)));
   return answers.flat().sort((a, b) => {
     if (a.coordinator !== b.coordinator) return a.coordinator - b.coordinator;
     return a.transactionalId < b.transactionalId ? -1 : 1;
   });
+}
+
+/** Lists the transactional ids that one broker coordinates. */
+export async function listTransactionsAt(
+  client: ClusterClient,
+  broker: Broker,
+  { olderThanMs, pattern, producerIds = [] }: TransactionFilter = {},
+): Promise<ListedTransaction[]> {
+  const { transactionStates } = await client.askAt(
+    broker,
+    `list the transactions of broker ${broker.id}`,
+    LIST_TRANSACTIONS,
+    {
+      stateFilters: [],
+      producerIdFilters: [...producerIds],
+      ...(olderThanMs === undefined ? {} : { durationFilter: olderThanMs }),
+      ...(pattern === undefined ? {} : { transactionalIdPattern: pattern }),
+    },
+    topLevel,
+  );
+  return transactionStates.map(({ transactionalId, producerId, transactionState }) => ({
+    transactionalId,
+    producerId,
+    state: transactionState,
+    coordinator: broker.id,
+  }));
 }
 
 export interface DescribedTransaction extends TransactionState {
@@ -96,6 +110,26 @@ export async function describeTransaction(client: ClusterClient, id: string): Pr
   const [state] = transactionStates;
   if (state === undefined) throw new KafkaError(Errors.TRANSACTIONAL_ID_NOT_FOUND);
   const { id: coordinator } = await findCoordinator(client, id, CoordinatorKind.TRANSACTION);
+  return describedOf(state, coordinator);
+}
+
+/** Describes ids that one broker coordinates, in one request. An id that has expired is left out. */
+export async function describeTransactionsAt(
+  client: ClusterClient,
+  broker: Broker,
+  ids: readonly string[],
+): Promise<DescribedTransaction[]> {
+  if (ids.length === 0) return [];
+  const what = `describe the transactions of broker ${broker.id}`;
+  const answer = await client.send(what, broker, DESCRIBE_TRANSACTIONS, { transactionalIds: [...ids] });
+  const states = answer.transactionStates.filter(
+    each => each.errorCode !== Errors.TRANSACTIONAL_ID_NOT_FOUND,
+  );
+  for (const state of states) failOn(what, state);
+  return states.map(state => describedOf(state, broker.id));
+}
+
+function describedOf(state: TransactionState, coordinator: number): DescribedTransaction {
   const partitions = state.topics.flatMap(({ topic, partitions: numbers }) =>
     numbers.map(partition => ({ topic, partition })),
   );
@@ -116,21 +150,34 @@ export async function describeProducers(
   if (brokerId === undefined && leaderless.length > 0) throw leaders.noLeaderError(leaderless[0]!);
   const found = new Map<string, readonly ProducerState[]>();
   for (const { leader, items } of asked) {
-    const { topics } = await client.send('describe producers', leader, DESCRIBE_PRODUCERS, {
-      topics: Array.from(byTopic(items), ([name, each]) => ({
-        name,
-        partitionIndexes: each.map(({ partition }) => partition),
-      })),
-    });
-    for (const { name, partitions: answers } of topics) {
-      for (const { partitionIndex, errorCode, errorMessage, activeProducers } of answers) {
-        const key = partitionKey(name, partitionIndex);
-        failOn(`describe the producers of ${key}`, { errorCode, errorMessage });
-        found.set(key, activeProducers);
-      }
+    for (const [key, answer] of await producersAt(client, leader, items)) {
+      if (answer instanceof KafkaError) throw answer;
+      found.set(key, answer);
     }
   }
   return found;
+}
+
+/** Asks one broker once. Each partition has its active producers or an error, by {@link partitionKey}. */
+export async function producersAt(
+  client: ClusterClient,
+  broker: HostAndPort,
+  partitions: readonly TopicPartition[],
+): Promise<(readonly [string, readonly ProducerState[] | KafkaError])[]> {
+  const { topics } = await client.send('describe producers', broker, DESCRIBE_PRODUCERS, {
+    topics: Array.from(byTopic(partitions), ([name, each]) => ({
+      name,
+      partitionIndexes: each.map(({ partition }) => partition),
+    })),
+  });
+  return topics.flatMap(({ name, partitions: answers }) =>
+    answers.map(({ partitionIndex, errorCode, errorMessage, activeProducers }) => {
+      const key = partitionKey(name, partitionIndex);
+      if (errorCode === Errors.NONE) return [key, activeProducers] as const;
+      const what = `describe the producers of ${key}`;
+      return [key, new RefusedError(errorCode, what, errorMessage || undefined)] as const;
+    }),
+  );
 }
 
 async function running(client: ClusterClient, id: number) {

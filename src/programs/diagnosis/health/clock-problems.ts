@@ -1,7 +1,7 @@
 import { machineOf } from '../../../common/client/admin/broker-machines.ts';
 import { durationText } from '../../../common/base/text/time-text.ts';
 import type { ClockOffset } from '../../../common/client/admin/describe-broker.ts';
-import { someOf } from '../some-of.ts';
+import { restOf, someOf } from '../some-of.ts';
 import { type Problem, problem } from './problem.ts';
 import type { Survey } from './survey.ts';
 
@@ -41,11 +41,13 @@ export function* clockProblems({ reports }: Survey): Iterable<Problem> {
   });
   if (wrong.length === 0) return;
   const hosts = [...new Set(wrong.map(({ host }) => host)), ...(areApart ? [] : ['this machine'])];
+  const names = wrong.map(({ text }) => `that of ${text}${areApart ? ' the others' : ''}`);
   yield problem(
     'clock-wrong',
-    `Clocks differ: ${someOf(wrong.map(({ text }) => `that of ${text}${areApart ? ' the others' : ''}`))}`,
+    `Clocks differ: ${someOf(names)}`,
     'Records may be refused or deleted early, logins may fail, and a restore may split transactions.',
     `${CLOCK_ADVICE} To see whether they do, run on ${someOf(hosts)}: timedatectl`,
+    restOf(names),
   );
 }
 

@@ -1,6 +1,7 @@
-import { durationText, timeText } from '../../../common/base/text/time-text.ts';
+import { durationText } from '../../../common/base/text/time-text.ts';
 import { nodesText } from '../stop-obstacles.ts';
 import type { Suggest } from '../suggest.ts';
+import { zonedTimeText } from '../told-time.ts';
 import { type Problem, problem } from './problem.ts';
 import { given, type Survey } from './survey.ts';
 
@@ -23,7 +24,7 @@ export function* drainProblems(survey: Survey, suggest: Suggest): Iterable<Probl
   if (ids.length === 0) return;
   const since = drainTimesOf(survey).map(
     ({ nodeId, sinceMs, ageMs }) =>
-      `, ${ids.length === 1 ? '' : `node ${nodeId} `}since ${timeText(sinceMs)} (${durationText(ageMs)} ago)`,
+      `, ${ids.length === 1 ? '' : `node ${nodeId} `}since ${zonedTimeText(sinceMs)} (${durationText(ageMs)} ago)`,
   );
   yield problem(
     'drained',

@@ -1,6 +1,6 @@
 import { nearConnectionLimits } from '../connection-limits.ts';
 import { budgetsOf, budgetText, isFull, MORE_MEMORY, remedyOf, shortBudgets } from '../memory-budgets.ts';
-import { someOf } from '../some-of.ts';
+import { restOf, someOf } from '../some-of.ts';
 import type { Suggest } from '../suggest.ts';
 import { type Problem, problem } from './problem.ts';
 import { given, type Survey } from './survey.ts';
@@ -18,14 +18,17 @@ export function* memoryProblems({ reports }: Survey, suggest: Suggest): Iterable
     const next = `${MORE_MEMORY} ${advice(suggest)}`;
     const full = budgets.filter(isFull);
     if (full.length > 0) {
-      yield problem('memory-full', `Memory budgets are full: ${someOf(full.map(budgetText))}`, effect, next);
+      const names = full.map(budgetText);
+      yield problem('memory-full', `Memory budgets are full: ${someOf(names)}`, effect, next, restOf(names));
     } else {
-      const message = `Memory budgets are nearly full: ${someOf(budgets.map(budgetText))}`;
+      const names = budgets.map(budgetText);
+      const message = `Memory budgets are nearly full: ${someOf(names)}`;
       yield problem(
         'memory-nearly-full',
         message,
         `Clients are served until one is full. ${effect.replace(/^\w/, first => `Then ${first.toLowerCase()}`)}`,
         next,
+        restOf(names),
       );
     }
   }

@@ -22,6 +22,7 @@ export function* mirrorProblems({ mirrors }: Survey, suggest: Suggest): Iterable
         `The mirror ${name} is blocked: ${first}${more.length > 0 ? ` (and ${more.length} more)` : ''}`,
         'Clients are served, but this cluster lacks data of the source.',
         details,
+        more,
       );
     }
     const checkpointAgeMs = checkpointAgeOf(mirror);

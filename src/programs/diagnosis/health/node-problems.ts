@@ -1,12 +1,12 @@
 import { machineOf } from '../../../common/client/admin/broker-machines.ts';
 import { durationText } from '../../../common/base/text/time-text.ts';
-import { isSilent } from '../../../common/client/admin/quorum-health.ts';
+import { isSilent, type QuorumHealth, type VoterHealth } from '../../../common/client/admin/quorum-health.ts';
 import { ConnectionError, failureOf } from '../../../common/client/connection/connection-error.ts';
 import { formatHostAndPort } from '../../../common/config/listeners.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { VoterReport } from '../../../common/protocol/messages/30005-describe-health.ts';
 import { counted } from '../counted.ts';
-import { someOf } from '../some-of.ts';
+import { restOf, someOf } from '../some-of.ts';
 import { keepsMajority } from '../../../broker/metadata/stop-rule.ts';
 import type { Suggest } from '../suggest.ts';
 import { hasNewDisk, newDiskAdvice, unlistedVoters } from './observing-voters.ts';
@@ -23,12 +23,13 @@ const RENEW =
   "Replace each node's certificate; that needs no restart. For those that odradek made, run where the folder secure/ " +
   'is: odradek security renew';
 
-export function expiredCertificates(message: string): Problem {
+export function expiredCertificates(message: string, rest?: readonly string[]): Problem {
   return problem(
     'certificate-expired',
     message,
     'Clients and other nodes cannot open new connections.',
     RENEW,
+    rest,
   );
 }
 
@@ -105,6 +106,17 @@ export function isAbsent({ errorCode }: VoterReport): boolean {
   return errorCode === Errors.NETWORK_EXCEPTION || errorCode === Errors.REQUEST_TIMED_OUT;
 }
 
+/** The voters that do not vote now. `probed` is the result of {@link votersOf}. */
+export function missingVoters(quorum: QuorumHealth, probed: readonly VoterReport[]): VoterHealth[] {
+  return quorum.voters.filter(voter => {
+    // A voter that has stopped a moment ago is not silent yet, but it does not answer the brokers.
+    const probe = probed.find(({ nodeId }) => nodeId === voter.id);
+    if ((probe !== undefined && isAbsent(probe)) || hasNewDisk(quorum, voter)) return true;
+    // A new leader has never heard from the leader that has died before it.
+    return isSilent(voter) || (voter.silentMs < 0 && voter.id !== quorum.leaderId && probe === undefined);
+  });
+}
+
 export function* quorumProblems(survey: Survey, suggest: Suggest): Iterable<Problem> {
   const { quorum, brokers } = survey;
   const probed = votersOf(survey);
@@ -113,12 +125,7 @@ export function* quorumProblems(survey: Survey, suggest: Suggest): Iterable<Prob
     return;
   }
   const probeOf = (id: number) => probed.find(({ nodeId }) => nodeId === id);
-  // A voter that has stopped a moment ago is not silent yet, but it does not answer the brokers.
-  const missing = quorum.voters.filter(voter => {
-    const probe = probeOf(voter.id);
-    if ((probe !== undefined && isAbsent(probe)) || hasNewDisk(quorum, voter)) return true;
-    return isSilent(voter) || (voter.silentMs < 0 && voter.id !== quorum.leaderId && probe === undefined);
-  });
+  const missing = missingVoters(quorum, probed);
   const count = quorum.voters.length;
   const status = suggest('kafka-metadata-quorum.sh', []);
   for (const voter of quorum.voters) {
@@ -221,7 +228,8 @@ export function* certificateProblems(survey: Survey): Iterable<Problem> {
     ...names(all.filter(({ leftMs }) => leftMs <= 0)),
     ...voters.filter(each => each.failure === 'certificate-expired').map(each => `controller ${each.nodeId}`),
   ];
-  if (expired.length > 0) yield expiredCertificates(`Certificates have expired: ${someOf(expired)}`);
+  if (expired.length > 0)
+    yield expiredCertificates(`Certificates have expired: ${someOf(expired)}`, restOf(expired));
   const soon = all.filter(({ leftMs }) => leftMs > 0 && leftMs < CERTIFICATE_NOTICE_MS);
   if (soon.length === 0) return;
   const first = durationText(Math.min(...soon.map(({ leftMs }) => leftMs)));
@@ -231,6 +239,7 @@ export function* certificateProblems(survey: Survey): Iterable<Problem> {
     message,
     'Clients are served until then, and refused afterwards.',
     RENEW,
+    restOf(names(soon)),
   );
 }
 

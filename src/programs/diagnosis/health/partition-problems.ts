@@ -3,7 +3,7 @@ import { type HostRisk, hostRisks } from '../../../common/client/admin/host-risk
 import type { PartitionDescription } from '../../../common/client/admin/topics.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { counted } from '../counted.ts';
-import { someOf } from '../some-of.ts';
+import { restOf, someOf } from '../some-of.ts';
 import type { Suggest } from '../suggest.ts';
 import { type Problem, type ProblemKind, problem } from './problem.ts';
 import { given, type Survey } from './survey.ts';
@@ -40,8 +40,9 @@ export function* partitionProblems(survey: Survey, suggest: Suggest): Iterable<P
     if (first === undefined) return;
     rest = rest.filter(each => !isAffected(each));
     const message = `${counted(affected.length, 'partition')} ${affected.length === 1 ? 'has' : 'have'} ${state}`;
+    const names = affected.map(keyOf);
     yield {
-      ...problem(kind, `${message}: ${someOf(affected.map(keyOf))}`, effect, next(first)),
+      ...problem(kind, `${message}: ${someOf(names)}`, effect, next(first), restOf(names)),
       topic: first.topic,
     };
   }

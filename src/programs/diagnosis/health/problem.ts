@@ -8,8 +8,8 @@
 export type Severity = 'critical' | 'warning' | 'unknown';
 
 /**
- * The kinds of problems, worst first, with the alert of `config/prometheus-rules.yml` that fires if the problem lasts.
- * A kind and its alert have the same severity.
+ * The kinds of problems, with the alert of `config/prometheus-rules.yml` that fires if the problem lasts. A kind and its
+ * alert have the same severity. The worst severity comes first, and within it a cause stands before its effects.
  */
 export const PROBLEM_KINDS = {
   'certificate-expired': ['critical', 'KafkaCertificateExpired'],
@@ -17,14 +17,14 @@ export const PROBLEM_KINDS = {
   'no-quorum': ['critical', 'KafkaNoActiveController'],
   'disk-full': ['critical', 'KafkaDiskRefusesWrites'],
   'disk-failed': ['critical', 'KafkaLogDirectoryFailed'],
-  'no-leader': ['critical', 'KafkaPartitionsWithoutLeader'],
-  'below-min-isr': ['critical', 'KafkaUnderMinIsr'],
-  corruption: ['critical', 'KafkaRecordsDamaged'],
-  'unclean-election': ['critical', 'KafkaUncleanElection'],
-  'lost-records': ['critical', 'KafkaBackupKeepsLostRecords'],
   'memory-full': ['critical', 'KafkaMemoryFull'],
   'broker-silent': ['critical', null],
   'broker-down': ['critical', 'KafkaRedundancyLost'],
+  corruption: ['critical', 'KafkaRecordsDamaged'],
+  'no-leader': ['critical', 'KafkaPartitionsWithoutLeader'],
+  'below-min-isr': ['critical', 'KafkaUnderMinIsr'],
+  'unclean-election': ['critical', 'KafkaUncleanElection'],
+  'lost-records': ['critical', 'KafkaBackupKeepsLostRecords'],
   'voter-down': ['critical', 'KafkaRedundancyLost'],
   'store-failing': ['critical', 'KafkaTierStoreFailing'],
   'store-fenced': ['critical', 'KafkaTierFenced'],
@@ -34,18 +34,19 @@ export const PROBLEM_KINDS = {
   'backup-old': ['critical', 'KafkaBackupTooOld'],
   'duplicate-id': ['warning', 'KafkaHealingBlocked'],
   'spare-node-down': ['warning', 'KafkaNodeDown'],
-  'under-replicated': ['warning', 'KafkaUnderReplicated'],
   drained: ['warning', 'KafkaNodeDrainedForLong'],
+  'under-replicated': ['warning', 'KafkaUnderReplicated'],
   'not-voting': ['warning', null],
   'voter-behind': ['warning', null],
   'healing-blocked': ['warning', 'KafkaHealingBlocked'],
   healing: ['warning', null],
+  'transaction-hangs': ['warning', null],
+  'tier-partitions-failing': ['warning', 'KafkaTierPartitionsFailing'],
   'disk-nearly-full': ['warning', 'KafkaDiskNearlyFull'],
   'memory-nearly-full': ['warning', 'KafkaMemoryNearlyFull'],
   'connections-nearly-full': ['warning', 'KafkaConnectionsNearlyFull'],
   'certificate-expires': ['warning', 'KafkaCertificateExpires'],
   'clock-wrong': ['warning', null],
-  'tier-partitions-failing': ['warning', 'KafkaTierPartitionsFailing'],
   'mirror-blocked': ['warning', 'KafkaMirrorBlocked'],
   'mirror-behind': ['warning', 'KafkaMirrorBehind'],
   'backup-degraded': ['warning', null],
@@ -69,16 +70,27 @@ export interface Problem {
   readonly next: string;
   /** One of the topics that are affected, if the problem is one of partitions. */
   readonly topic?: string;
+  /** The partition of `topic`, if the problem is a transaction. */
+  readonly partition?: number;
+  /** The entries that the message only counts, as in "and 14 more". Left out if there are none. */
+  readonly rest?: readonly string[];
 }
 
-export function problem(kind: ProblemKind, message: string, effect: string, next: string): Problem {
+export function problem(
+  kind: ProblemKind,
+  message: string,
+  effect: string,
+  next: string,
+  rest: readonly string[] = [],
+): Problem {
   const [severity, alert] = PROBLEM_KINDS[kind];
-  return { kind, severity, alert, message: message.replace(/[^.]$/, '$&.'), effect, next };
+  const sentence = message.replace(/[^.]$/, '$&.');
+  return { kind, severity, alert, message: sentence, effect, next, ...(rest.length > 0 && { rest }) };
 }
 
 /** A part of the cluster that could not be checked. */
-export function notChecked(message: string, next: string): Problem {
-  return problem('not-checked', message, 'A problem there would not be in this list.', next);
+export function notChecked(message: string, next: string, rest?: readonly string[]): Problem {
+  return problem('not-checked', message, 'A problem there would not be in this list.', next, rest);
 }
 
 export function worstFirst(problems: Iterable<Problem>): Problem[] {

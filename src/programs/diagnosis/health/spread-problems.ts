@@ -4,7 +4,7 @@ import type { BrokerDescription } from '../../../common/client/cluster/cluster-n
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import { counted } from '../counted.ts';
-import { someOf } from '../some-of.ts';
+import { restOf, someOf } from '../some-of.ts';
 import type { Suggest } from '../suggest.ts';
 import { drainedNodesOf } from './drain-problems.ts';
 import { minimumOf } from './partition-problems.ts';
@@ -33,7 +33,7 @@ export function* spreadProblems(survey: Survey, suggest: Suggest): Iterable<Prob
       `although the cluster allows a better spread: ${someOf(topics)}`;
     const effect = `Clients are served, but writes with acks=all fail whenever that ${noun} stops.`;
     const next = `Spread the replicas. To see the plan, which --execute carries out, run: ${suggest('odradek cluster rebalance', [])}`;
-    yield { ...problem('no-redundancy', message, effect, next), topic: topics[0]! };
+    yield { ...problem('no-redundancy', message, effect, next, restOf(topics)), topic: topics[0]! };
   }
 }
 

@@ -42,7 +42,7 @@ interface BrokerView {
  * Rejects with `KafkaError` if no broker answers. The client needs `HELD_APIS`.
  */
 export async function surveyForStop(client: ClusterClient): Promise<StopSurvey> {
-  const survey = await surveyCluster(client);
+  const survey = await surveyCluster(client, { withTransactions: false });
   if ('failures' in survey) throw survey.failures[0]!;
   const answering = survey.reports.filter(({ silence }) => silence === undefined);
   const quorum =

@@ -3,7 +3,7 @@ import { durationText } from '../../../common/base/text/time-text.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { NO_BACKUP_AGE_MS } from '../../../common/protocol/messages/30001-describe-tier.ts';
-import { someOf } from '../some-of.ts';
+import { restOf, someOf } from '../some-of.ts';
 import type { Suggest } from '../suggest.ts';
 import type { ToldHealing } from '../why/explanation.ts';
 import { healingText, toldHealing } from '../why/why-healing.ts';
@@ -29,11 +29,13 @@ export function* diskProblems({ reports }: Survey, suggest: Suggest): Iterable<P
     `Enlarge the disk, or shorten a retention. To see what takes the space, run: ${suggest('odradek why disk', [broker.id])}`;
   const full = disks.filter(({ isFull }) => isFull);
   if (full[0] !== undefined) {
+    const names = full.map(({ name }) => name);
     yield problem(
       'disk-full',
-      `Disks are full, and refuse writes: ${someOf(full.map(({ name }) => name))}`,
+      `Disks are full, and refuse writes: ${someOf(names)}`,
       'Producers get KAFKA_STORAGE_ERROR for partitions that are led there, and the other replicas there fall behind.',
       makeRoom(full[0]),
+      restOf(names),
     );
   }
   for (const disk of disks) {
@@ -59,7 +61,10 @@ export function* healingProblems({ reports }: Survey, suggest: Suggest): Iterabl
   const nodes = new Map(
     answers.filter(each => each.errorCode === Errors.NONE).map(each => [each.nodeId, each]),
   );
-  const groups = new Map<string, { kind: keyof typeof HEALING_EFFECTS; first: ToldHealing; more: number }>();
+  const groups = new Map<
+    string,
+    { kind: keyof typeof HEALING_EFFECTS; first: ToldHealing; more: string[] }
+  >();
   const all = [...nodes.values()].flatMap(({ nodeId, entries }) =>
     entries.map(entry => toldHealing(nodeId, entry)),
   );
@@ -68,17 +73,18 @@ export function* healingProblems({ reports }: Survey, suggest: Suggest): Iterabl
     const kind = kindOfHealing(told);
     if (kind === undefined) continue;
     const group = groups.get(kind + told.message);
-    if (group === undefined) groups.set(kind + told.message, { kind, first: told, more: 0 });
-    else group.more++;
+    if (group === undefined) groups.set(kind + told.message, { kind, first: told, more: [] });
+    else group.more.push(healingText(told));
   }
   for (const { kind, first, more } of groups.values()) {
-    const message = healingText(first) + (more > 0 ? ` And ${more} more of this kind` : '');
+    const message = healingText(first) + (more.length > 0 ? ` And ${more.length} more of this kind` : '');
     const details = `For details, run: ${suggest('odradek why healing', [])}`;
     yield problem(
       kind,
       message,
       HEALING_EFFECTS[kind],
       `${first.advice?.replace(/[^.]$/, '$&.') ?? ''} ${details}`.trim(),
+      more,
     );
   }
 }
@@ -116,20 +122,25 @@ type TierKind = keyof typeof TIER_EFFECTS;
 
 /** The tier and the backup. Brokers with the same kind of problem share one entry, with the words of the first. */
 export function* tierProblems({ reports }: Survey, suggest: Suggest): Iterable<Problem> {
-  const groups = new Map<TierKind, { text: string; ids: Set<number> }>();
+  const groups = new Map<TierKind, { text: string; rest: string[] | undefined; ids: Set<number> }>();
   for (const report of reports) {
-    for (const [kind, text] of tierTroublesOf(report)) {
-      if (!groups.has(kind)) groups.set(kind, { text, ids: new Set() });
+    for (const [kind, text, rest] of tierTroublesOf(report)) {
+      if (!groups.has(kind)) groups.set(kind, { text, rest, ids: new Set() });
       groups.get(kind)!.ids.add(report.broker.id);
     }
   }
-  for (const [kind, { text, ids }] of groups) {
+  for (const [kind, { text, rest, ids }] of groups) {
     const message = `${ids.size === 1 ? 'Broker' : 'Brokers'} ${[...ids].join(', ')}: ${text}`;
-    yield problem(kind, message, TIER_EFFECTS[kind], `For details, run: ${suggest('odradek why tier', [])}`);
+    const next = `For details, run: ${suggest('odradek why tier', [])}`;
+    yield problem(kind, message, TIER_EFFECTS[kind], next, rest);
   }
 }
 
-function* tierTroublesOf({ tier, health, uptimeMs }: BrokerReport): Iterable<readonly [TierKind, string]> {
+function* tierTroublesOf({
+  tier,
+  health,
+  uptimeMs,
+}: BrokerReport): Iterable<readonly [TierKind, text: string, rest?: string[]]> {
   if (tier instanceof KafkaError || tier.noTierReason !== null) return;
   const { storeProblem, ownerProblem, catalogProblem, readProblem, backupProblem } = tier;
   const isStarting = uptimeMs !== undefined && uptimeMs < BACKUP_AGE_MAX_MS;
@@ -155,9 +166,10 @@ function* tierTroublesOf({ tier, health, uptimeMs }: BrokerReport): Iterable<rea
   else if (backupProblem !== null) yield ['backup-degraded', backupProblem];
   const failing = [...tier.partitions.filter(each => each.problem !== null), ...tier.keptCopies];
   if (failing.length === 0) return;
-  const names = someOf(failing.map(({ topic, partition }) => partitionKey(topic, partition)));
+  const names = failing.map(({ topic, partition }) => partitionKey(topic, partition));
   yield [
     'tier-partitions-failing',
-    `segments are not copied to the tier, not deleted there, or missing: ${names}`,
+    `segments are not copied to the tier, not deleted there, or missing: ${someOf(names)}`,
+    restOf(names),
   ];
 }

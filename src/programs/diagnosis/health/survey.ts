@@ -45,6 +45,7 @@ import {
 import { within } from '../../../common/runtime/waits.ts';
 import { fullDirectories, healthAt } from '../full-directories.ts';
 import { ifGiven, isRefusal, orRefusal } from '../refusals.ts';
+import { surveyTransactions, type TransactionSurvey } from '../transaction-survey.ts';
 import { firstAnswer } from './first-answer.ts';
 
 /** A broker may hold these APIs while it waits for controllers, so the client of a survey needs them as `separateApis`. */
@@ -59,6 +60,8 @@ export const HELD_APIS: readonly number[] = [
 const ENTRY_MS = 7_000;
 const NODES_MS = 4_500;
 const METADATA_MS = 3_500;
+/** The search for hanging transactions follows the metadata, and may wait for a coordinator that moves. */
+const TRANSACTIONS_MS = 4_500;
 /** A part of the last step, so that a slow broker leaves time for the rest of it. */
 const VOTER_LIST_MS = 2_000;
 /** A broker that is about to start refuses connections, so they are tried for this long. */
@@ -102,6 +105,8 @@ export interface Survey extends ClusterDescription {
   readonly reassigning: readonly Reassignment[] | undefined;
   /** Empty also if no broker has described them. */
   readonly mirrors: readonly MirrorStatus[];
+  /** The open transactions in the partitions whose leaders answer. Left out if they were not looked for. */
+  readonly transactions?: TransactionSurvey | KafkaError | undefined;
 }
 
 /** The result of a survey in which no address has answered: an error for each. */
@@ -113,7 +118,10 @@ export interface Unreached {
  * Asks all brokers and the quorum at once, and stops waiting for each after a few seconds. Requests may still be
  * pending when it resolves.
  */
-export async function surveyCluster(client: ClusterClient): Promise<Survey | Unreached> {
+export async function surveyCluster(
+  client: ClusterClient,
+  { withTransactions = true } = {},
+): Promise<Survey | Unreached> {
   const entry = await findEntry(client);
   if ('failures' in entry) return entry;
 
@@ -144,6 +152,17 @@ export async function surveyCluster(client: ClusterClient): Promise<Survey | Unr
   ]);
   const { clusterId, brokers } = given(cluster) ?? entry.answer;
   const topics = given(partitions)?.map(({ topic }) => topic) ?? [];
+  const mirrors = mirrorsOf(reports);
+  const [minimums, transactions] = await Promise.all([
+    inTime(minInsyncReplicasOf(client, topics, { from, skipsRefused: true })),
+    withTransactions
+      ? limitOf(
+          client,
+          from,
+          TRANSACTIONS_MS,
+        )(transactionsOf(client, reports, given(partitions) ?? [], mirrors))
+      : undefined,
+  ]);
   return {
     clusterId,
     brokers: brokers.map(withMachine),
@@ -153,11 +172,27 @@ export async function surveyCluster(client: ClusterClient): Promise<Survey | Unr
     configuredVoters: given(configuredVoters),
     voterLists,
     partitions,
-    minimums:
-      given(await inTime(minInsyncReplicasOf(client, topics, { from, skipsRefused: true }))) ?? new Map(),
+    minimums: given(minimums) ?? new Map(),
     reassigning: given(reassigning),
-    mirrors: mirrorsOf(reports),
+    mirrors,
+    transactions,
   };
+}
+
+/** The transactions in the copies of a mirror have their coordinators at the source. */
+function transactionsOf(
+  client: ClusterClient,
+  reports: readonly BrokerReport[],
+  partitions: readonly PartitionDescription[],
+  mirrors: readonly MirrorStatus[],
+): Promise<TransactionSurvey> {
+  const answering = reports.filter(({ silence }) => silence === undefined);
+  const copies = new Set(mirrors.flatMap(mirror => mirror.partitions.map(({ topic }) => topic)));
+  return surveyTransactions(
+    client,
+    new Map(answering.map(({ broker }) => [broker.id, broker])),
+    partitions.filter(({ topic }) => !copies.has(topic)),
+  );
 }
 
 /** The first broker that answers, and its list of brokers. Rejects if none answers. */

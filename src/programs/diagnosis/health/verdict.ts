@@ -6,7 +6,7 @@ import {
 } from '../../../common/client/connection/connection-error.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
 import { counted } from '../counted.ts';
-import { someOf } from '../some-of.ts';
+import { restOf, someOf } from '../some-of.ts';
 import type { Suggest } from '../suggest.ts';
 import { drainProblems } from './drain-problems.ts';
 import { clockProblems } from './clock-problems.ts';
@@ -25,6 +25,7 @@ import { notChecked, type Problem, problem, type Severity, worstFirst } from './
 import { spreadProblems } from './spread-problems.ts';
 import { diskProblems, healingProblems, tierProblems } from './storage-problems.ts';
 import { given, isPassing, type Survey } from './survey.ts';
+import { transactionProblems } from './transaction-problems.ts';
 import { memoryProblems } from './memory-problems.ts';
 
 /** The failures of an address at which nothing runs, as opposed to those of a client with wrong settings. */
@@ -48,6 +49,7 @@ export function problemsOf(survey: Survey, suggest: Suggest): Problem[] {
     ...healingProblems(answered, suggest),
     ...tierProblems(answered, suggest),
     ...mirrorProblems(answered, suggest),
+    ...transactionProblems(answered, suggest),
     ...gaps(answered, suggest),
   ]);
 }
@@ -84,7 +86,7 @@ export function statusOf(problems: readonly Problem[]): Severity | 'ok' {
 
 /** The parts of the cluster that could not be asked. */
 function* gaps(survey: Survey, suggest: Suggest): Iterable<Problem> {
-  const { quorum, partitions, minimums, reports } = survey;
+  const { quorum, partitions, minimums, reports, transactions } = survey;
   const again = `Ask again: ${suggest('odradek cluster status', [])}`;
   const allow = (operation: string, options: Parameters<Suggest>[2]): string =>
     `Use an administrator's file, or have one run: ${suggest('odradek acl allow', ['User:NAME', operation], options)}`;
@@ -105,6 +107,7 @@ function* gaps(survey: Survey, suggest: Suggest): Iterable<Problem> {
   };
   if (quorum instanceof KafkaError && !isPassing(quorum)) note('the quorum', undefined, quorum.code);
   if (partitions instanceof KafkaError) note('the partitions', undefined, partitions.code);
+  if (transactions instanceof KafkaError) note('hanging transactions', undefined, transactions.code);
   for (const { broker, directories, health, healing, tier, mirrors } of reports) {
     const parts = { disks: directories, certificates: health, corruption: healing, 'the backup': tier };
     for (const [part, answer] of Object.entries(parts))
@@ -135,6 +138,6 @@ function* gaps(survey: Survey, suggest: Suggest): Iterable<Problem> {
   );
   if (unread.length > 0) {
     const message = `Not checked, because it could not be read: min.insync.replicas of ${someOf(unread)}`;
-    yield notChecked(message, allow('describe-configs', { topic: '*' }));
+    yield notChecked(message, allow('describe-configs', { topic: '*' }), restOf(unread));
   }
 }

@@ -2,6 +2,7 @@ import { NOT_APPLIED_NOTE } from '../../../common/config/values/stored-value.ts'
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { type ConfigEntry, ConfigType, describeConfigs } from '../../../common/client/admin/configs.ts';
+import { orRefusal } from '../refusals.ts';
 import type { Suggest } from '../suggest.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { type History, historyOf } from './causes.ts';
@@ -26,7 +27,7 @@ export async function whyConfig(
   topic: string | undefined,
   suggest: Suggest,
 ): Promise<Explanation> {
-  const owners = topic === undefined ? await ofBrokers(client) : await ofTopic(client, topic);
+  const { owners, missing } = await (topic === undefined ? ofBrokers(client) : ofTopic(client, topic));
   const entries = owners.map(
     ([owner, configs]) => [owner, configs.find(({ name }) => name === key)] as const,
   );
@@ -40,7 +41,7 @@ export async function whyConfig(
   }
   // One value that is not applied can suspend the cleanup of a whole topic, so it concerns the other keys too.
   const notes = owners.flatMap(([owner, configs]) => notesOf(owner, configs));
-  const answers = [...known.flatMap(([owner, entry]) => ladderOf(owner, entry)), ...notes];
+  const answers = [...known.flatMap(([owner, entry]) => ladderOf(owner, entry)), ...notes, ...missing];
   const isDifferent = new Set(known.map(([, { value }]) => value)).size > 1;
   const names = new Set(
     known.flatMap(([, { name, synonyms }]) => [name, ...synonyms.map(each => each.name)]),
@@ -77,22 +78,36 @@ function adviceOnDifferences(
 /** The description of a topic or a broker, with all its configuration entries. */
 type Owner = readonly [name: string, configs: readonly ConfigEntry[]];
 
-const DETAILS = { synonyms: true, documentation: true };
-
-async function ofTopic(client: ClusterClient, topic: string): Promise<Owner[]> {
-  const configs = await describeConfigs(client, ConfigType.topic, [topic], DETAILS);
-  return [[`topic ${topic}`, configs.get(topic) ?? []]];
+/** The owners that have answered, and a sentence for each of the others. */
+interface Owners {
+  readonly owners: readonly Owner[];
+  readonly missing: readonly string[];
 }
 
-async function ofBrokers(client: ClusterClient): Promise<Owner[]> {
+const DETAILS = { synonyms: true, documentation: true };
+
+async function ofTopic(client: ClusterClient, topic: string): Promise<Owners> {
+  const configs = await describeConfigs(client, ConfigType.topic, [topic], DETAILS);
+  return { owners: [[`topic ${topic}`, configs.get(topic) ?? []]], missing: [] };
+}
+
+/** Rejects only if no broker answers. */
+async function ofBrokers(client: ClusterClient): Promise<Owners> {
   const brokers = [...(await client.brokers())].sort(([a], [b]) => a - b);
-  return Promise.all(
-    brokers.map(async ([id, from]): Promise<Owner> => {
-      const name = String(id);
-      const configs = await describeConfigs(client, ConfigType.broker, [name], { from, ...DETAILS });
-      return [`broker ${id}`, configs.get(name) ?? []];
-    }),
+  const answers = await Promise.all(
+    brokers.map(([id, from]) =>
+      orRefusal(describeConfigs(client, ConfigType.broker, [`${id}`], { from, ...DETAILS })),
+    ),
   );
+  const [owners, missing]: [Owner[], string[]] = [[], []];
+  for (const [index, [id]] of brokers.entries()) {
+    const answer = answers[index]!;
+    if (answer instanceof KafkaError)
+      missing.push(`The value for broker ${id} is unknown: ${answer.message}.`);
+    else owners.push([`broker ${id}`, answer.get(`${id}`) ?? []]);
+  }
+  if (owners.length === 0 && missing.length > 0) throw answers[0];
+  return { owners, missing };
 }
 
 /** A sentence for each stored value that the broker does not use. */

@@ -1,4 +1,3 @@
-import { timeText } from '../../../common/base/text/time-text.ts';
 import { describeTopics, listPartitions } from '../../../common/client/admin/topics.ts';
 import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
 import type { BrokerDescription } from '../../../common/client/cluster/cluster-nodes.ts';
@@ -9,6 +8,7 @@ import {
   type NodeHealing,
 } from '../../../common/protocol/messages/30002-describe-healing.ts';
 import { someOf } from '../some-of.ts';
+import { zonedTimeText } from '../told-time.ts';
 import { type History, type Journal, journalProblem, type ToldCause } from './causes.ts';
 import { distinct, type Explanation, type ToldHealing } from './explanation.ts';
 
@@ -27,17 +27,21 @@ export interface ClusterHealing {
 }
 
 /** Explains what the cluster is healing, what it cannot heal, and what it has healed; in one topic, or everywhere. */
-export async function whyHealing(client: ClusterClient, topic?: string): Promise<Explanation> {
+export async function whyHealing(
+  client: ClusterClient,
+  topic?: string,
+  linesMax = LINES_MAX,
+): Promise<Explanation> {
   const healing = await healingOf(client, topic);
   const { open, history } = healing;
-  const parts = [await explainOffline(client, topic), explainOpen(healing)];
+  const parts = [await explainOffline(client, topic), explainOpen(healing, linesMax)];
   const [answers, advice] = [parts.flatMap(each => each.answers), parts.flatMap(each => each.advice)];
   const answered = history.journals.filter(({ problem }) => problem === undefined).length;
   const reach = answered < history.journals.length ? ' on the nodes that have answered' : '';
   const calm = answered === 0 ? 'No node reports its self-healing.' : `Nothing is being healed${reach}.`;
   const last = history.causes.at(-1);
   const past =
-    last === undefined ? [] : [`The last act was at ${timeText(last.timestamp)}: ${last.message}.`];
+    last === undefined ? [] : [`The last act was at ${zonedTimeText(last.timestamp)}: ${last.message}.`];
   return { answers: [...(answers.length === 0 ? [calm] : answers), ...past], advice, open, history };
 }
 
@@ -75,8 +79,11 @@ async function explainOffline(
 }
 
 /** A line for each open entry, and the advice of all. */
-export function explainOpen({ open, omitted }: ClusterHealing): Pick<Explanation, 'answers' | 'advice'> {
-  const answers = open.slice(0, LINES_MAX).map(healingText);
+export function explainOpen(
+  { open, omitted }: ClusterHealing,
+  linesMax = LINES_MAX,
+): Pick<Explanation, 'answers' | 'advice'> {
+  const answers = open.slice(0, linesMax).map(healingText);
   const more = open.length - answers.length + omitted;
   if (more > 0) answers.push(`And ${more} more.`);
   return { answers, advice: distinct(open.map(({ advice }) => advice ?? undefined)) };

@@ -1,5 +1,4 @@
 import { add64, compare64, type Int64, sub64 } from '../../../common/base/int64.ts';
-import { durationText } from '../../../common/base/text/time-text.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import {
@@ -15,6 +14,7 @@ import { counted } from '../counted.ts';
 import { type Committed, findCommitted } from '../markers.ts';
 import { mayLag, notesOnLag, type Progress, withRecordLags } from '../record-lag.ts';
 import type { Suggest } from '../suggest.ts';
+import { ageText } from '../told-time.ts';
 import { historyOf, isThrottling } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
 import { FINISH_RESTORE, incompleteTopics } from '../incomplete-topics.ts';
@@ -232,9 +232,7 @@ function reasonFor(
   if (isStill) {
     return {
       text:
-        seen.unreadMs < 0
-          ? still
-          : `${still}, and its oldest unread record is ${durationText(seen.unreadMs)} old`,
+        seen.unreadMs < 0 ? still : `${still}, and its oldest unread record is ${ageText(seen.unreadMs)} old`,
       advice:
         'A consumer that commits nothing is busy with one batch, fails on a record, or commits seldom (auto.commit.interval.ms): look at its log.',
     };

@@ -4,8 +4,9 @@ import type { ClusterClient } from '../../../common/client/cluster/cluster-clien
 import { LATEST, listOffsets, REPORT_WAIT_MS } from '../../../common/client/cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
 import type { Suggest } from '../suggest.ts';
-import { durationText, timeText } from '../../../common/base/text/time-text.ts';
+import { durationText } from '../../../common/base/text/time-text.ts';
 import { type OpenTransaction, openTransactions } from '../open-transactions.ts';
+import { zonedTimeText } from '../told-time.ts';
 import type { Explanation } from './explanation.ts';
 
 /** Why consumers with `isolation.level=read_committed` do not get the newest records of a partition. */
@@ -45,7 +46,8 @@ function describe(open: OpenTransaction): string {
   if (open.kind === 'unclear') return `producer ${producerId}`;
   if (open.kind === 'copied') return `a producer at the source of the mirror ${open.mirror}`;
   const { transactionalId, transactionState, transactionStartTimeMs } = open.transaction;
-  const since = transactionStartTimeMs < 0 ? '' : `, open since ${timeText(Number(transactionStartTimeMs))}`;
+  const since =
+    transactionStartTimeMs < 0 ? '' : `, open since ${zonedTimeText(Number(transactionStartTimeMs))}`;
   return `the transactional id ${transactionalId} (producer ${producerId}, state ${transactionState}${since})`;
 }
 

@@ -1,6 +1,6 @@
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import type { Suggest } from '../suggest.ts';
-import { timeText } from '../../../common/base/text/time-text.ts';
+import { zonedTimeText } from '../told-time.ts';
 import { historyOf, isThrottling, type ToldCause } from './causes.ts';
 import type { Explanation } from './explanation.ts';
 
@@ -33,7 +33,7 @@ export async function whyThrottled(
     const limited = [user && `user ${user}`, clientId && `client ${clientId}`].filter(Boolean).join(' and ');
     return (
       `${limited} used ${rate} of ${quota}, and may use ${bound}: ` +
-      `requests were held back, the last one at ${timeText(timestamp)} for ${throttleMs} ms.`
+      `requests were held back, the last one at ${zonedTimeText(timestamp)} for ${throttleMs} ms.`
     );
   });
   const raises = [...latest.values()].flatMap(({ details: { quota, user, clientId, bound } }) => {

@@ -7,9 +7,9 @@ import {
 } from '../../../common/client/admin/topics.ts';
 import type { NamedPartition } from '../partition-name.ts';
 import type { Suggest } from '../suggest.ts';
-import { timeText } from '../../../common/base/text/time-text.ts';
 import { IsrCause, LinkCause, linkSubject, TopicCause } from '../../../common/base/topic-causes.ts';
 import { REFUSED_RECORDS_CAUSE, UNCHECKED_RECORDS_CAUSE } from '../../../common/schemas/check/causes.ts';
+import { zonedTimeText } from '../told-time.ts';
 import { historyOf, type ToldCause } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
 import { explainOpen, healingOf } from './why-healing.ts';
@@ -63,7 +63,7 @@ export async function whyTopic(client: ClusterClient, name: string): Promise<Exp
   if (last !== undefined) {
     const { request } = last.details;
     const how = request === undefined ? '' : ` by ${request}`;
-    answers.push(`At ${timeText(last.timestamp)}: ${last.message}${how}. ${clientOf(last)}.`);
+    answers.push(`At ${zonedTimeText(last.timestamp)}: ${last.message}${how}. ${clientOf(last)}.`);
   }
   const advice =
     last?.message === TopicCause.createdOnDemand
@@ -104,7 +104,7 @@ function explainRefusals(causes: readonly ToldCause[]): Pick<Explanation, 'answe
   return {
     answers: latest.map(each => {
       const problem = each.details['problem'] === undefined ? '' : `: ${each.details['problem']}`;
-      return `At ${timeText(each.timestamp)}: ${each.message}${problem}. ${clientOf(each)}.`;
+      return `At ${zonedTimeText(each.timestamp)}: ${each.message}${problem}. ${clientOf(each)}.`;
     }),
     advice: distinct(latest.map(({ message }) => REFUSAL_ADVICE.get(message))),
   };
@@ -179,7 +179,7 @@ async function brokenLinks(
 }
 
 function linkText({ timestamp, broker, details }: ToldCause): string {
-  return `At ${timeText(timestamp)}, broker ${broker} did not reach its leader: ${details['reason']}.`;
+  return `At ${zonedTimeText(timestamp)}, broker ${broker} did not reach its leader: ${details['reason']}.`;
 }
 
 function answersOf(

@@ -6,7 +6,7 @@ import type { PartitionDescription } from '../../../../common/client/admin/topic
 import { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { partitionKey } from '../../../../common/client/cluster/topic-partition.ts';
 import { KafkaError } from '../../../../common/protocol/errors.ts';
-import { isAbsent, votersOf } from '../../../diagnosis/health/node-problems.ts';
+import { isAbsent, missingVoters, votersOf } from '../../../diagnosis/health/node-problems.ts';
 import { hasNewDisk } from '../../../diagnosis/health/observing-voters.ts';
 import { hostRisksOf, minimumOf } from '../../../diagnosis/health/partition-problems.ts';
 import { notChecked, type Problem } from '../../../diagnosis/health/problem.ts';
@@ -118,14 +118,21 @@ function factsOf(survey: Survey) {
 function controllersOf(survey: Survey): { id: number; role: string; state: string; lag: number | null }[] {
   const { quorum } = survey;
   const probed = votersOf(survey);
-  const stateOf = (id: number): string =>
-    probed.some(each => each.nodeId === id && isAbsent(each)) ? 'not answering' : 'running';
+  const stateOf = (isMissing: boolean): string => (isMissing ? 'not answering' : 'running');
   if (quorum instanceof KafkaError)
-    return probed.map(({ nodeId: id }) => ({ id, role: 'unknown', state: stateOf(id), lag: null }));
+    return probed.map(each => ({
+      id: each.nodeId,
+      role: 'unknown',
+      state: stateOf(isAbsent(each)),
+      lag: null,
+    }));
+  const missing = missingVoters(quorum, probed);
   return quorum.voters.map(voter => {
     const { id, lag, silentMs } = voter;
     if (hasNewDisk(quorum, voter)) return { id, role: 'observer', state: 'running on a new disk', lag: null };
-    const state = isSilent(voter) ? `silent for ${Math.round(silentMs / 1000)} s` : stateOf(id);
+    const state = isSilent(voter)
+      ? `silent for ${Math.round(silentMs / 1000)} s`
+      : stateOf(missing.includes(voter));
     return { id, role: id === quorum.leaderId ? 'leader' : 'follower', state, lag };
   });
 }

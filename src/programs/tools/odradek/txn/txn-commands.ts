@@ -2,13 +2,12 @@ import type { ClusterClient } from '../../../../common/client/cluster/cluster-cl
 import {
   abortInPartition,
   describeTransaction,
-  findHanging,
   listTransactions,
   type ProducerState,
   terminateTransaction,
 } from '../../../../common/client/admin/transactions.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
-import { listTopics } from '../../../../common/client/admin/topics.ts';
+import { listPartitions } from '../../../../common/client/admin/topics.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { partitionKey, type TopicPartition } from '../../../../common/client/cluster/topic-partition.ts';
@@ -18,6 +17,8 @@ import { formatTime } from '../../../../common/base/text/time-text.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 import { refuseCopy } from '../../../diagnosis/copies.ts';
 import { openProducers, openTransactions } from '../../../diagnosis/open-transactions.ts';
+import { someOf } from '../../../diagnosis/some-of.ts';
+import { doubtTexts, hangingOf, surveyTransactions } from '../../../diagnosis/transaction-survey.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -86,23 +87,23 @@ const hanging = command({
     ...READ_OPTIONS,
     minutes: {
       type: 'number',
-      default: 15,
-      describe: 'Only check transactions that are older than this',
+      describe: 'Only transactions whose last record is older than this',
     },
   },
   async run(context, args) {
     const names = args.topics ?? [];
-    const found = await withCluster(context, args, async client => {
-      const topics = (await listTopics(client)).filter(
-        ({ name }) => names.length === 0 || names.includes(name),
-      );
-      const missing = names.find(name => !topics.some(topic => topic.name === name));
+    const survey = await withCluster(context, args, async client => {
+      const [brokers, all] = await Promise.all([client.brokers(), listPartitions(client)]);
+      const missing = names.find(name => !all.some(({ topic }) => topic === name));
       if (missing !== undefined) throw new ToolError(`there is no topic ${missing}`);
-      const partitions = topics.flatMap(({ name, partitions: all }) =>
-        all.map(({ partition }) => ({ topic: name, partition })),
-      );
-      return findHanging(client, partitions, args.minutes * MINUTE_MS);
+      const partitions = all.filter(({ topic }) => names.length === 0 || names.includes(topic));
+      return surveyTransactions(client, brokers, partitions);
     });
+    const newestMs = context.runtime.clock.wallMs() - (args.minutes ?? -Infinity) * MINUTE_MS;
+    const found = hangingOf(survey).filter(({ producer }) => producer.lastTimestamp <= newestMs);
+    const unchecked = survey.unchecked.map(({ topic, partition }) => partitionKey(topic, partition));
+    const gaps = doubtTexts(survey);
+    if (unchecked.length > 0) gaps.push(`Not checked, because no leader answers: ${someOf(unchecked)}.`);
     const lines = found.map(({ topic, partition, producer }) => ({
       topic,
       partition,
@@ -111,15 +112,15 @@ const hanging = command({
       lastWrite: formatTime(Number(producer.lastTimestamp)),
     }));
     if (args.json) printJson(context, lines);
-    else if (lines.length === 0) context.print('No transaction hangs.');
-    else {
+    else if (lines.length > 0) {
       printTable(
         context,
         ['topic', 'partition', 'offset', 'last write'],
         lines.map(each => [each.topic, each.partition, String(each.offset), each.lastWrite]),
       );
       context.print("'odradek txn abort TOPIC PARTITION OFFSET' ends one.");
-    }
+    } else if (gaps.length === 0) context.print('No transaction hangs.');
+    if (gaps.length > 0) throw new ToolError(gaps.join('\n'));
     return 0;
   },
 });

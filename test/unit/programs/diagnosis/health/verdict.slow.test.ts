@@ -178,7 +178,7 @@ test('partitions are judged by their worst state, and a topic that cannot lose a
   await run('topic create single -p 3 -r 1');
   await awaitVerdict(1, ['no-redundancy']);
   await cluster.node(3).server.stop();
-  await awaitVerdict(2, ['no-leader', 'below-min-isr', 'broker-down', 'under-replicated', 'no-redundancy']);
+  await awaitVerdict(2, ['broker-down', 'no-leader', 'below-min-isr', 'under-replicated', 'no-redundancy']);
   expect((await check()).problems.map(({ topic }) => topic)).toEqual([
     'single',
     'strict',

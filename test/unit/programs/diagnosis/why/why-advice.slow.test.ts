@@ -303,7 +303,7 @@ describe('why lag', () => {
     expect
       .soft(await answerOn('stuck'))
       .toMatch(
-        /is 3 records behind: .* has committed nothing for the 0.1 s of this check, and its oldest unread record is \d+ s old/,
+        /is 3 records behind: .* has committed nothing for the 0.1 s of this check, and its oldest unread record is [\d.]+ (ms|seconds?) old/,
       );
     expect((await odradek('group describe done')).stdout).toContain('2 records behind');
   });
