@@ -153,12 +153,12 @@ test('the console of a cluster shows what is wrong when a broker and the control
       { interval: 200 },
     )
     .toMatchObject([
+      { severity: 'error', message: expect.stringMatching(/^Broker 2 at .* is not running/) },
       {
         severity: 'error',
         level: 'critical',
         message: expect.stringMatching(/^1 partition has no leader: single-/),
       },
-      { severity: 'error', message: expect.stringMatching(/^Broker 2 at .* is not running/) },
       { severity: 'warning', why: { question: 'isr', topic: 'copied' } },
       {
         severity: 'warning',

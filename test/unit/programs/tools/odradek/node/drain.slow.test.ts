@@ -105,7 +105,7 @@ describe('a drain', PATIENT, () => {
       expect(problem).toMatchObject({
         severity: 'warning',
         message: expect.stringMatching(
-          `^Node ${id} is drained for maintenance, since [\\d-]+ [\\d:]+ \\(\\d+ \\w+ ago\\)\\.$`,
+          `^Node ${id} is drained for maintenance, since [\\d-]+ [\\d:]+ UTC\\S* \\(\\d+ \\w+ ago\\)\\.$`,
         ),
       });
       expect(await runTool(await wordsOfAdvice(problem.next))).toMatchObject({ exitCode: 0 });
