@@ -6,11 +6,12 @@ import { commitOffsets, committedOffsets } from '../../../src/common/client/clus
 import { ShareConsumer } from '../../../src/common/client/consumer/share-consumer.ts';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import type { Network, Runtime } from '../../../src/common/runtime/runtime.ts';
+import type { Runtime } from '../../../src/common/runtime/runtime.ts';
 import { ConsoleClient } from '../../support/console/console-client.ts';
 import { clientAt } from '../../support/records/searching.ts';
 import { startTestConsole } from '../../support/console/test-console.ts';
 import { searched } from '../../support/console/console-fixture.ts';
+import { Freezer } from './freezer.ts';
 
 /* A dead broker must delay only the answers that need it. The tests wait for the console's real timers. */
 
@@ -68,39 +69,6 @@ test('a share group whose state has no leader holds up neither the charts nor th
   await api.call('POST /api/logout', {});
   expect(isHeld).toBe(true);
 });
-
-/** A runtime whose bytes to one port are kept back, as if the process at that port were stopped. */
-class Freezer {
-  readonly runtime: Runtime;
-  private port: number | undefined;
-  private readonly kept: (() => void)[] = [];
-
-  constructor() {
-    const real = new NodeRuntime();
-    const network: Network = {
-      listen: (...args) => real.network.listen(...args),
-      connect: async options => {
-        const socket = await real.network.connect(options);
-        const write = socket.write.bind(socket);
-        socket.write = (chunks, onWritten) => {
-          if (options.port === this.port) this.kept.push(() => write(chunks, onWritten));
-          else write(chunks, onWritten);
-        };
-        return socket;
-      },
-    };
-    this.runtime = { ...real, network };
-  }
-
-  freeze(port: number): void {
-    this.port = port;
-  }
-
-  thaw(): void {
-    this.port = undefined;
-    for (const write of this.kept.splice(0)) write();
-  }
-}
 
 test('a frozen broker at the first address leaves the pages to the other broker, and is shown again when it answers', async () => {
   const freezer = new Freezer();

@@ -41,3 +41,20 @@ test('the console shows a mirror, and explains why its topics cannot be changed'
   await tab.sees(/east Promoted/);
   expect(tab.faults).toEqual([]);
 });
+
+test('a mirror whose source is dead waits, and copies again when the source is back', async () => {
+  const browser = await launchChromium();
+  onTestFinished(() => browser.close());
+  const { east, west } = await startEastAndWest({ topics: { orders: {} } }, { console: true });
+  await west.must('mirror create east');
+  await west.checkpoint();
+  const tab = await Tab.open(browser, west.cluster.consoleUrl!);
+  await tab.sees('east Copying');
+
+  await east.cluster.brokers[0]!.kill();
+  await tab.sees(/east Waiting \S+ 1 – /);
+  expect(await west.must('mirror status east')).toMatch(/^Mirror east of cluster \S+: waiting/);
+  await east.cluster.brokers[0]!.restart();
+  await tab.sees('east Copying');
+  expect(tab.faults).toEqual([]);
+});

@@ -14,7 +14,7 @@ export interface Cluster {
 export interface MirrorRow {
   name: string;
   sourceClusterId: string;
-  /** `first copy`, `copying`, `paused`, `promoting` or `promoted`. */
+  /** `first copy`, `copying`, `waiting`, `stopped`, `paused`, `promoting` or `promoted`. */
   state: string;
   topics: number;
   /** The share of the source's offsets that is copied, from 0 to 100. */
@@ -34,6 +34,8 @@ export interface BrokerRow {
   rack: string | null;
   /** The broker is down, or not yet admitted. */
   fenced: boolean;
+  /** `down`: fenced. `silent`: the cluster counts on it, but it does not answer the console. */
+  state: 'up' | 'silent' | 'down';
   /** Odradek's version; `null` for Apache Kafka. */
   version: string | null;
   replicas: number;
@@ -57,6 +59,7 @@ export interface Disk {
 export interface Quorum {
   leaderId: number;
   leaderEpoch: number;
+  /** `silent`: the voter does not vote, or does not answer. `silentMs` is `null` if the leader has never heard from it. */
   voters: { id: number; lag: number; silentMs: number | null; silent: boolean }[];
 }
 
@@ -65,6 +68,8 @@ export interface Trouble {
   severity: 'error' | 'warning';
   level: 'critical' | 'warning' | 'unknown';
   message: string;
+  /** The entries that the message only counts, as in "and 14 more"; at most 1,000. */
+  rest: string[];
   /** The effect on clients and their data. */
   effect: string;
   advice: string | null;
@@ -92,7 +97,7 @@ export interface History {
   /** Says what the samples leave out, such as the groups beyond a limit. */
   note: string | null;
   /** The groups with the most lag in the newest sample. */
-  laggards: { group: string; lag: Long; lagTime: LagTime | null }[];
+  laggards: { group: string; lag: Long; leftOut: number; lagTime: LagTime | null }[];
 }
 
 export type Health = 'ok' | 'under-replicated' | 'offline';
@@ -107,6 +112,8 @@ export interface TopicRow {
   health: Health;
   /** The local size of one replica of each partition. */
   bytes: number | null;
+  /** The partitions that `bytes` leaves out, because no broker has told their size. */
+  unsizedPartitions: number;
   /** The sum of end offset minus start offset. Compaction and transaction markers make the real number smaller. */
   records: Long | null;
   /** The records that wait for `delivery.delay.ms`. They are not part of `records`. */
@@ -120,6 +127,8 @@ export interface TopicRow {
 }
 
 export interface Topic extends TopicRow {
+  /** Names the brokers that have replicas of the topic and do not answer. */
+  notes: string[];
   /** Offsets that only the remote tier has, and the bytes in that tier; `null` for a topic without a tier. */
   tier: {
     remoteOnlyRecords: Long | null;
@@ -164,6 +173,8 @@ export type GroupKind = 'classic' | 'consumer' | 'share' | 'streams';
 export interface Lags {
   /** The sum over the partitions whose lag is known; `null` if none is. Markers and deleted records are not counted. */
   lag: Long | null;
+  /** The partitions that `lag` leaves out, because no leader answers for them. */
+  leftOut: number;
   /** The records of the assigned partitions in which the group has never committed. The lag may be that much larger. */
   uncommitted: Long;
   /** `null` without a lag, and if no unread record could be read. */
@@ -195,6 +206,14 @@ export interface Group extends GroupRow {
   epoch: number | null;
   /** All topics of the group. */
   lagByTopic: ({ topic: string; partitions: number } & Lags)[];
+  /** The open transactions at which the group stands. */
+  waitsFor: TransactionWait[];
+}
+
+export interface TransactionWait extends Pick<TransactionRow, 'id' | 'producerId' | 'ageMs'> {
+  hangs: boolean;
+  /** The partitions in which the group has read all committed records before the transaction. */
+  partitions: { topic: string; partition: number }[];
 }
 
 export interface GroupPartitionRow extends Lags {
@@ -216,17 +235,24 @@ export interface MemberRow {
 }
 
 export interface TransactionRow {
-  id: string;
-  /** `Ongoing`, `Empty`, `CompleteCommit` and others. */
+  /** `null` for a transaction that hangs, if no transactional id has its producer any more. */
+  id: string | null;
+  /** The coordinator's `Ongoing`, `Empty`, `CompleteCommit` and others, or `Hanging`: no coordinator will end it. */
   state: string;
   producerId: Long;
   producerEpoch: number | null;
-  coordinator: number;
+  coordinator: number | null;
   /** The start of the open transaction. */
   startTime: number | null;
+  /** The age of the open transaction. If it hangs, this is the age of its last record, by the record's timestamp. */
+  ageMs: number | null;
   timeoutMs: number | null;
-  /** The first 100. */
+  /** The first 100 of `partitionCount`. */
   partitions: { topic: string; partition: number }[];
+  partitionCount: number;
+  /** The first 100 of the `waitingGroupCount` groups that have read all committed records before the transaction. */
+  waitingGroups: string[];
+  waitingGroupCount: number;
 }
 
 /** The questions of `odradek why`. */

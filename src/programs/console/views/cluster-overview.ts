@@ -1,18 +1,19 @@
 import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
 import type { LogDirDescription } from '../../../common/client/admin/log-dirs.ts';
 import type { MirrorStatus } from '../../../common/client/admin/mirrors.ts';
-import { isSilent, type QuorumHealth } from '../../../common/client/admin/quorum-health.ts';
-import { hasNewDisk } from '../../diagnosis/health/observing-voters.ts';
+import type { QuorumHealth } from '../../../common/client/admin/quorum-health.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
+import { missingVoters, votersOf } from '../../diagnosis/health/node-problems.ts';
 import type { Problem } from '../../diagnosis/health/problem.ts';
-import { surveyCluster } from '../../diagnosis/health/survey.ts';
+import { type Survey, surveyCluster } from '../../diagnosis/health/survey.ts';
 import { problemsOf } from '../../diagnosis/health/verdict.ts';
 import { condensedNotes, summarizeMirror } from '../../diagnosis/mirror-summary.ts';
-import type { BrokerRow, Cluster, Disk, MirrorRow, Quorum, Trouble } from '../api.ts';
+import type { BrokerRow, Cluster, Disk, MirrorRow, Question, Quorum, Trouble } from '../api.ts';
 import { absentFor } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 
 const MIRROR_NOTES_MAX = 40;
+const REST_MAX = 1_000;
 
 /** Each part that the cluster denies or cannot give is absent alone. */
 export async function clusterOverview(session: UserSession): Promise<Cluster> {
@@ -26,6 +27,7 @@ export async function clusterOverview(session: UserSession): Promise<Cluster> {
     const report = survey.reports.find(each => each.broker.id === broker.id);
     return {
       ...broker,
+      state: broker.fenced ? 'down' : report?.silence === undefined ? 'up' : 'silent',
       version: report?.version ?? null,
       replicas: partitions.filter(({ replicas }) => replicas.includes(broker.id)).length,
       leaders: partitions.filter(({ leader }) => leader === broker.id).length,
@@ -40,7 +42,7 @@ export async function clusterOverview(session: UserSession): Promise<Cluster> {
   return {
     clusterId: survey.clusterId,
     brokers,
-    quorum: survey.quorum instanceof KafkaError ? absentFor(survey.quorum) : quorumOf(survey.quorum),
+    quorum: survey.quorum instanceof KafkaError ? absentFor(survey.quorum) : quorumOf(survey.quorum, survey),
     topics: topics.size,
     partitions: {
       total: partitions.length,
@@ -55,14 +57,15 @@ export async function clusterOverview(session: UserSession): Promise<Cluster> {
 
 function mirrorRowOf(mirror: MirrorStatus): MirrorRow {
   const { name, sourceClusterId, checkpointMs, checkpointAgeMs } = mirror;
-  const { state, topics, copiedPercent = null, lagMs = null, notes } = summarizeMirror(mirror);
+  const { state, isWaiting, topics, copiedPercent = null, lagMs = null, notes } = summarizeMirror(mirror);
   const isCopying = checkpointAgeMs >= 0;
   return {
     name,
     sourceClusterId,
-    state,
+    state: isWaiting ? 'waiting' : state,
     topics: topics.length,
-    copiedPercent,
+    // The source may have grown since its ends were last seen.
+    copiedPercent: isWaiting ? null : copiedPercent,
     lagMs: isCopying ? lagMs : null,
     checkpointAgeMs: isCopying && checkpointMs >= 0 ? Number(checkpointAgeMs) : null,
     notes: condensedNotes(notes).slice(0, MIRROR_NOTES_MAX),
@@ -84,7 +87,8 @@ function diskOf(
   };
 }
 
-function quorumOf(quorum: QuorumHealth): Quorum {
+function quorumOf(quorum: QuorumHealth, survey: Survey): Quorum {
+  const missing = missingVoters(quorum, votersOf(survey));
   const { leaderId, leaderEpoch, voters } = quorum;
   return {
     leaderId,
@@ -93,19 +97,26 @@ function quorumOf(quorum: QuorumHealth): Quorum {
       id: voter.id,
       lag: voter.lag,
       silentMs: voter.silentMs < 0 ? null : voter.silentMs,
-      silent: isSilent(voter) || hasNewDisk(quorum, voter),
+      silent: missing.includes(voter),
     })),
   };
 }
 
-function troubleOf({ kind, severity, message, effect, next, topic }: Problem): Trouble {
+function troubleOf(problem: Problem): Trouble {
+  const { severity, message, rest = [], effect, next } = problem;
   return {
     severity: severity === 'critical' ? 'error' : 'warning',
     level: severity,
     message,
+    rest: rest.slice(0, REST_MAX),
     effect,
     advice: next,
-    why: topic !== undefined && kind !== 'no-redundancy' ? { question: 'isr', topic } : null,
+    why: questionOn(problem),
     consequence: false,
   };
+}
+
+function questionOn({ kind, topic, partition }: Problem): Question | null {
+  if (topic === undefined || kind === 'no-redundancy') return null;
+  return partition === undefined ? { question: 'isr', topic } : { question: 'lso', topic, partition };
 }

@@ -18,13 +18,16 @@ import type { UserSession } from '../user-session.ts';
 import { groupNamed } from './groups.ts';
 
 const WATCH_MS = 2_000;
+/** The page folds the answers after the first few. */
+const ANSWERS_MAX = 2_000;
 const LINES_MAX = 200;
 
 export async function explain(session: UserSession, question: Question): Promise<Explanation> {
   const { answers, advice, tables, open = [], history } = await find(session, question);
-  const more = answers.length > LINES_MAX ? [`And ${answers.length - LINES_MAX} more.`] : [];
+  const left = answers.length - ANSWERS_MAX;
+  const more = left > 0 ? [`${counted(left, 'further line')} did not fit. 'odradek why' prints all.`] : [];
   return {
-    answers: [...answers.slice(0, LINES_MAX), ...more],
+    answers: [...answers.slice(0, ANSWERS_MAX), ...more],
     advice: advice.slice(0, LINES_MAX),
     ...(tables && { tables: [...tables] }),
     blocked: open
@@ -67,7 +70,7 @@ async function find(session: UserSession, asked: Question): Promise<Finding> {
     case 'tier':
       return await whyTier(client, asked.topic, suggest);
     case 'healing':
-      return await whyHealing(client, asked.topic).catch(withoutRight);
+      return await whyHealing(client, asked.topic, Number.POSITIVE_INFINITY).catch(withoutRight);
   }
 }
 

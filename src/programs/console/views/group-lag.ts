@@ -1,3 +1,4 @@
+import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
 import { listGroupsAt } from '../../../common/client/admin/groups.ts';
 import { shareOffsets } from '../../../common/client/admin/share-groups.ts';
 import { type ClusterClient, RefusedError } from '../../../common/client/cluster/cluster-client.ts';
@@ -12,7 +13,7 @@ import { type Progress, withRecordLags } from '../../diagnosis/record-lag.ts';
 import type { GroupKind } from '../api.ts';
 import { orRefusal } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { offsetsOf, topicsOf } from './inventory.ts';
+import { listAtCoordinators, offsetsOf, topicsOf } from './inventory.ts';
 
 /** The most groups in one OffsetFetch. */
 const GROUPS_AT_ONCE = 200;
@@ -28,18 +29,22 @@ export interface KnownGroup {
   readonly coordinator?: HostAndPort;
 }
 
-/** The groups that the user may describe. */
-export function groupsOf(session: UserSession): Promise<KnownGroup[]> {
+/** The groups that the user may describe, as far as their coordinators answer. `notes` says which are missing. */
+export function groupsOf(session: UserSession): Promise<{ groups: KnownGroup[]; notes: string[] }> {
+  const listAt = async (coordinator: HostAndPort): Promise<KnownGroup[]> =>
+    (await listGroupsAt(session.client, coordinator)).map(({ id, type, state }) => {
+      const kind = KINDS.find(each => each === type.toLowerCase()) ?? 'classic';
+      return { id, kind, state, coordinator };
+    });
   return session.cached('groups', async () => {
-    const { client } = session;
-    const lists = Array.from((await client.brokers()).values(), async coordinator =>
-      (await listGroupsAt(client, coordinator)).map(({ id, type, state }) => {
-        const kind = KINDS.find(each => each === type.toLowerCase()) ?? 'classic';
-        return [id, { id, kind, state, coordinator }] as const;
-      }),
+    const { items, notes } = await listAtCoordinators(
+      session,
+      'groups',
+      InternalTopic.CONSUMER_OFFSETS,
+      listAt,
     );
     // Two brokers may list a group whose coordinator is moving.
-    return [...new Map((await Promise.all(lists)).flat()).values()];
+    return { groups: [...new Map(items.map(each => [each.id, each])).values()], notes };
   });
 }
 
@@ -144,6 +149,11 @@ export async function withLags(
   );
   let next = 0;
   return groups.map(own => own.map(() => measured[next++]!));
+}
+
+/** The partitions that a sum of lags leaves out, because no leader has told their end. */
+export function unmeasured(progress: readonly Progress[]): Progress[] {
+  return progress.filter(({ lag, uncommitted }) => lag === undefined && uncommitted === undefined);
 }
 
 export function keyOf({ topic, partition }: TopicPartition): string {

@@ -23,10 +23,11 @@ import type {
 } from '../api.ts';
 import { counted, ifGiven, orRefusal, problemOf } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { groupsOf, type KnownGroup, keyOf, progressOf, withLags } from './group-lag.ts';
+import { groupsOf, type KnownGroup, keyOf, progressOf, unmeasured, withLags } from './group-lag.ts';
 import { sumOfKnown } from './inventory.ts';
 import { findOldestUnread, lagTimeOf, oldestUnreadOf } from './lag-time.ts';
-import { longOf, pageOf } from './paging.ts';
+import { waitsOf } from './open-transactions.ts';
+import { longOf, pageOf, withNotes } from './paging.ts';
 import { topicNamed } from './topics.ts';
 
 const TOPICS_IN_ROW = 10;
@@ -60,10 +61,11 @@ export async function groupPage(
   request: Routes['GET /api/groups']['request'],
 ): Promise<Page<GroupRow>> {
   const wantedState = request.state?.toLowerCase();
-  const groups = (await groupsOf(session))
+  const { groups: all, notes } = await groupsOf(session);
+  const groups = all
     .filter(({ kind }) => kind === (request.kind ?? kind))
     .filter(({ state }) => wantedState === undefined || state.toLowerCase() === wantedState);
-  return await pageOfGroups(session, groups, request);
+  return withNotes(await pageOfGroups(session, groups, request), notes);
 }
 
 export async function topicGroupPage(
@@ -71,7 +73,8 @@ export async function topicGroupPage(
   request: Routes['GET /api/topic-groups']['request'],
 ): Promise<Page<GroupRow>> {
   await topicNamed(session, request.topic);
-  return await pageOfGroups(session, await readersOf(session, request.topic), request, request.topic);
+  const [readers, { notes }] = await Promise.all([readersOf(session, request.topic), groupsOf(session)]);
+  return withNotes(await pageOfGroups(session, readers, request, request.topic), notes);
 }
 
 async function pageOfGroups(
@@ -102,7 +105,17 @@ function highestLagOf({ lag, uncommitted }: Omit<Lags, 'lagTime'>): number {
 /** The most records that each group can be behind, in all topics or in one. */
 function highestLags(session: UserSession, topic: string | undefined): Promise<Map<string, number>> {
   const find = async (): Promise<Map<string, number>> => {
-    const groups = await (topic === undefined ? groupsOf(session) : readersOf(session, topic));
+    const places = await placesOfAll(session, topic);
+    const lags = await withLags(session, [...places.values()]);
+    return new Map(Array.from(places.keys(), (id, index) => [id, highestLagOf(countsOf(lags[index]!))]));
+  };
+  return session.cached(`lags ${topic ?? ''}`, find, READERS_CACHE_MS);
+}
+
+/** The partitions of each group that are assigned or have an offset, in all topics or in one, by the group's id. */
+export function placesOfAll(session: UserSession, topic?: string): Promise<Map<string, Progress[]>> {
+  const find = async (): Promise<Map<string, Progress[]>> => {
+    const groups = topic === undefined ? (await groupsOf(session)).groups : await readersOf(session, topic);
     const progress = await progressOf(session, groups, topic);
     const offsetCount = ({ id }: KnownGroup): number => known(progress.get(id)).length;
     const active = groups
@@ -116,19 +129,15 @@ function highestLags(session: UserSession, topic: string | undefined): Promise<M
         ),
       ),
     );
-    const lags = await withLags(
-      session,
-      groups.map(({ id }) => placesOf(described.get(id), progress.get(id), topic)),
-    );
-    return new Map(groups.map(({ id }, index) => [id, highestLagOf(countsOf(lags[index]!))]));
+    return new Map(groups.map(({ id }) => [id, placesOf(described.get(id), progress.get(id), topic)]));
   };
-  return session.cached(`lags ${topic ?? ''}`, find, READERS_CACHE_MS);
+  return session.cached(`places ${topic ?? ''}`, find);
 }
 
 /** The groups that have offsets in a topic. */
 export function committersOf(session: UserSession, topic: string): Promise<KnownGroup[]> {
   const find = async (): Promise<KnownGroup[]> => {
-    const groups = await groupsOf(session);
+    const { groups } = await groupsOf(session);
     const progress = await progressOf(session, groups, topic);
     return groups.filter(({ id }) => known(progress.get(id)).length > 0);
   };
@@ -140,7 +149,7 @@ export function readersOf(session: UserSession, topic: string): Promise<KnownGro
   const find = async (): Promise<KnownGroup[]> => {
     const committers = await committersOf(session, topic);
     const ids = new Set(committers.map(({ id }) => id));
-    const others = (await groupsOf(session))
+    const others = (await groupsOf(session)).groups
       .filter(({ id, state }) => state !== 'Empty' && !ids.has(id))
       .slice(0, DESCRIBED_FOR_TOPIC_MAX);
     const described = await Promise.all(
@@ -197,7 +206,7 @@ function rowOf(
 ): GroupRow {
   const assigned = described?.members.flatMap(({ partitions }) => partitions) ?? [];
   const topics = [...new Set([...progress, ...assigned].map(({ topic }) => topic))].sort();
-  const unknown = progress.filter(({ offset, lag }) => offset !== undefined && lag === undefined).length;
+  const unknown = unmeasured(progress).length;
   const notes = notesOnLag(progress);
   if (unknown > 0)
     notes.unshift(`The lag leaves out ${counted(unknown, 'partition')} for which no leader answers.`);
@@ -220,6 +229,7 @@ function lagsOf(session: UserSession, progress: readonly Progress[]): Lags {
 function countsOf(progress: readonly Progress[]): Omit<Lags, 'lagTime'> {
   return {
     lag: longOf(sumOfKnown(progress.map(({ lag }) => lag))),
+    leftOut: unmeasured(progress).length,
     uncommitted: String(sumOfKnown(progress.map(({ uncommitted }) => uncommitted)) ?? 0),
   };
 }
@@ -254,7 +264,10 @@ export async function describeAnyGroup(
 
 export async function groupDetails(session: UserSession, request: { group: string }): Promise<Group> {
   const { group, described, progress } = await groupNamed(session, request.group);
-  await findOldestUnread(session, [...byTopic(progress).values()]);
+  const [waitsFor] = await Promise.all([
+    waitsOf(session, progress),
+    findOldestUnread(session, [...byTopic(progress).values()]),
+  ]);
   return {
     ...rowOf(session, group, described, progress),
     assignor: described.assignor || null,
@@ -264,6 +277,7 @@ export async function groupDetails(session: UserSession, request: { group: strin
       partitions: own.length,
       ...lagsOf(session, own),
     })),
+    waitsFor,
   };
 }
 

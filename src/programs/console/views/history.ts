@@ -7,7 +7,7 @@ import type { History } from '../api.ts';
 import { wrong } from '../input.ts';
 import { counted, ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { groupsOf, keyOf, progressOf, withLags } from './group-lag.ts';
+import { groupsOf, keyOf, progressOf, unmeasured, withLags } from './group-lag.ts';
 import { groupNamed, groupRows, known, committersOf } from './groups.ts';
 import { offsetsOf, partitionsOf, sizesOf, sumOfKnown, topicsOf } from './inventory.ts';
 import { findOldestUnread, lagTimeOf } from './lag-time.ts';
@@ -91,7 +91,7 @@ async function readGroup(session: UserSession, id: string): Promise<Reading> {
     bytes: undefined,
     lag: sumOfKnown(progress.map(({ lag }) => lag)),
     groups: 1,
-    note: noteOnMarkers(progress) || null,
+    note: textOf([noteOnLeaders(progress), noteOnMarkers(progress)]),
     laggards: [],
   };
 }
@@ -103,11 +103,13 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
       ? (await topicsOf(session)).filter(({ isInternal }) => !isInternal)
       : [await topicNamed(session, topic)];
   const partitions = topics.flatMap(partitionsOf);
-  const [ends, sizes, groups] = await Promise.all([
+  const [ends, sizes, listed, committers] = await Promise.all([
     offsetsOf(session, partitions, LATEST),
     sizesOf(session),
-    ifGiven(topic === undefined ? groupsOf(session) : committersOf(session, topic)),
+    ifGiven(groupsOf(session)),
+    topic === undefined ? undefined : ifGiven(committersOf(session, topic)),
   ]);
+  const groups = topic === undefined ? listed?.groups : committers;
   const sampled = (groups ?? [])
     .toSorted((a, b) => Number(a.state === 'Empty') - Number(b.state === 'Empty') || (a.id < b.id ? -1 : 1))
     .slice(0, GROUPS_MAX);
@@ -132,38 +134,53 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
     session,
     laggards.map(({ places }) => places),
   );
+  const unmeasuredEnds = partitions.length - ends.size;
   return {
     offsets: new Map(Array.from(ends, ([key, offset]) => [key, Number(offset)])),
     bytes: sumOfKnown(partitions.map(each => sizes.get(keyOf(each))?.all)),
     lag: sumOfKnown(lags.map(({ lag }) => lag)),
     groups: sampled.length,
-    note: noteOn(
-      groups?.length,
-      [...progress.values()].filter(each => each instanceof KafkaError).length,
-      stuck,
-      measured.flat(),
-    ),
+    note: textOf([
+      ...notesOnGroups(groups?.length, listed?.notes.length === 0, [...progress.values()], stuck),
+      noteOnLeaders(measured.flat()),
+      noteOnMarkers(measured.flat()),
+      unmeasuredEnds > 0 &&
+        `The throughput leaves out ${counted(unmeasuredEnds, 'partition')} for which no leader answers.`,
+    ]),
     laggards: laggards.map(({ group, lag, places }) => ({
       group,
       lag: String(lag),
+      leftOut: unmeasured(places).length,
       lagTime: lagTimeOf(session, places),
     })),
   };
 }
 
-function noteOn(
+function notesOnGroups(
   groups: number | undefined,
-  failed: number,
+  isWhole: boolean,
+  offsets: readonly (Progress[] | KafkaError)[],
   stuck: readonly string[],
-  progress: readonly Progress[],
-): string | null {
-  if (groups === undefined) return 'The lag is unknown, because a broker has not listed its groups.';
-  const notes = [
+): (string | false)[] {
+  if (groups === undefined) return ['The lag is unknown, because no broker has listed its groups.'];
+  const failed = offsets.filter(each => each instanceof KafkaError).length;
+  return [
+    !isWhole && 'The lag may leave out groups, because a broker has not listed its groups.',
     groups > GROUPS_MAX && `The lag covers ${GROUPS_MAX} of ${groups} groups, those with members first.`,
     failed > 0 && `The lag leaves out ${counted(failed, 'group')} whose offsets cannot be read.`,
     stuck.length > 0 &&
       `The lag leaves out groups that have never committed, and may be stuck at their first record: ${someOf(stuck)}.`,
-    noteOnMarkers(progress),
   ];
+}
+
+function noteOnLeaders(progress: readonly Progress[]): string | false {
+  const names = [...new Set(unmeasured(progress).map(keyOf))];
+  return (
+    names.length > 0 &&
+    `The lag leaves out ${counted(names.length, 'partition')} for which no leader answers: ${someOf(names)}.`
+  );
+}
+
+function textOf(notes: readonly (string | false)[]): string | null {
   return notes.filter(Boolean).join(' ') || null;
 }

@@ -1,6 +1,7 @@
 import { add64, type Int64, type Offset } from '../../../common/base/int64.ts';
 import { describeLogDirs, type LogDirDescription } from '../../../common/client/admin/log-dirs.ts';
 import {
+  describeTopics,
   listTopics,
   type TopicPartitionState,
   type TopicState,
@@ -9,9 +10,10 @@ import { type ClusterDescription, describeCluster } from '../../../common/client
 import { listOffsets } from '../../../common/client/cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
 import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
-import { KafkaError } from '../../../common/protocol/errors.ts';
+import type { HostAndPort } from '../../../common/client/connection/network-client.ts';
+import { isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
 import type { Health } from '../api.ts';
-import { ifGiven, orRefusal } from '../problem.ts';
+import { counted, ifGiven, orRefusal, problemOf } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 
 /* The answers of the cluster that several pages need. */
@@ -37,6 +39,57 @@ export function partitionsOf({ name, partitions }: TopicState): TopicPartition[]
 export function healthOf({ leader, replicas, isr }: TopicPartitionState): Health {
   if (leader < 0) return 'offline';
   return isr.length < replicas.length ? 'under-replicated' : 'ok';
+}
+
+/**
+ * Joins the lists of all brokers, each of which coordinates some partitions of `stateTopic`. `notes` says which of the
+ * `things` are missing. Rejects only if no broker answers.
+ */
+export async function listAtCoordinators<Item>(
+  session: UserSession,
+  things: string,
+  stateTopic: string,
+  list: (broker: HostAndPort & { readonly id: number }) => Promise<Item[]>,
+): Promise<{ items: Item[]; notes: string[] }> {
+  const brokers = Array.from(await session.client.brokers(), ([id, address]) => ({ ...address, id }));
+  const [answers, states] = await Promise.all([
+    Promise.all(brokers.sort((a, b) => a.id - b.id).map(broker => orRefusal(list(broker)))),
+    ifGiven(describeTopics(session.client, [stateTopic])),
+  ]);
+  const notes = answers.flatMap((answer, index) =>
+    answer instanceof KafkaError
+      ? [
+          `The ${things} that broker ${brokers[index]!.id} coordinates are missing. ${problemOf(answer).message}`,
+        ]
+      : [],
+  );
+  if (answers.every(each => each instanceof KafkaError) && answers[0] !== undefined)
+    throw new KafkaError(answers[0].code, notes.join(' '));
+  const leaderless = states?.[0]?.partitions.filter(({ leader }) => leader < 0).length ?? 0;
+  if (leaderless > 0)
+    notes.push(
+      `Some ${things} may be missing, because no broker leads ${counted(leaderless, 'partition')} of ${stateTopic}.`,
+    );
+  return { items: answers.flatMap(answer => (answer instanceof KafkaError ? [] : answer)), notes };
+}
+
+/** A sentence for each broker that has replicas of these topics and does not answer. */
+export async function notesOnReplicas(
+  session: UserSession,
+  topics: readonly TopicState[],
+): Promise<string[]> {
+  const disks = await disksOf(session);
+  const ids = new Set(topics.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas)));
+  return [...ids]
+    .sort((a, b) => a - b)
+    .flatMap(id => {
+      const answer = disks.get(id);
+      if (answer === undefined) return [`Broker ${id} is down, so the sizes leave out its replicas.`];
+      if (!(answer instanceof KafkaError && isRetriable(answer.code))) return [];
+      return [
+        `Broker ${id} does not answer. The sizes leave out its replicas, and they may no longer be in sync.`,
+      ];
+    });
 }
 
 /** The log directories of each running broker, or the reason why it has not told them. */

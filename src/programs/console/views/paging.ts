@@ -25,6 +25,10 @@ export function pageOf<Item, Sort extends string>(
   return { rows: keyed.slice(skip, skip + limit).map(({ item }) => item), total: keyed.length };
 }
 
+export function withNotes<Row>(page: Page<Row>, notes: readonly string[]): Page<Row> {
+  return notes.length === 0 ? page : { ...page, notes: [...notes] };
+}
+
 function compare(a: SortKey, b: SortKey): number {
   if (a < b) return -1;
   return a > b ? 1 : 0;

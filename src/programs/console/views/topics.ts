@@ -12,6 +12,7 @@ import { ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import {
   healthOf,
+  notesOnReplicas,
   offsetsOf,
   partitionsOf,
   sizesOf,
@@ -19,7 +20,7 @@ import {
   topicsOf,
   withInternalMark,
 } from './inventory.ts';
-import { longOf, numberOf, pageOf } from './paging.ts';
+import { longOf, numberOf, pageOf, withNotes } from './paging.ts';
 
 /** The special timestamp of ListOffsets for the first offset on the leader's disk. */
 const EARLIEST_LOCAL = -4;
@@ -48,12 +49,14 @@ export async function topicPage(
     bytes: topic => bytesOf(topic, sizes) ?? -1,
     health: topic => WORST_FIRST.indexOf(worstHealth(topic)),
   });
-  return { rows: await topicRows(session, rows), total };
+  const [described, notes] = await Promise.all([topicRows(session, rows), notesOnReplicas(session, rows)]);
+  return withNotes({ rows: described, total }, notes);
 }
 
 export async function topicDetails(session: UserSession, { topic: name }: { topic: string }): Promise<Topic> {
   const topic = await topicNamed(session, name);
-  const row = (await topicRows(session, [topic]))[0]!;
+  const [rows, notes] = await Promise.all([topicRows(session, [topic]), notesOnReplicas(session, [topic])]);
+  const row = { ...rows[0]!, notes };
   if (row.tiered !== true) return { ...row, tier: null };
   const partitions = (await ifGiven(describeTopicTier(session.client, topic))) ?? [];
   const sum = (part: (each: PartitionTier) => Int64 | null): Int64 | undefined =>
@@ -147,6 +150,8 @@ export async function topicRows(session: UserSession, topics: readonly TopicStat
       replicationFactor: topic.partitions[0]?.replicas.length ?? 0,
       health: worstHealth(topic),
       bytes: bytesOf(topic, sizes),
+      unsizedPartitions: topic.partitions.filter(each => !sizes.has(partitionKey(topic.name, each.partition)))
+        .length,
       records: longOf(between(topic, starts, ends)),
       waitingRecords: waitingOf(topic),
       cleanupPolicy: configs(topic.name, 'cleanup.policy'),

@@ -1,12 +1,25 @@
 import type { BrokerRow, Cluster, Disk, History, Quorum, Trouble } from '../../api.ts';
-import { LAG_TIME_COLUMN } from '../groups/groups-view.ts';
+import { LAG_TIME_COLUMN, lagText } from '../groups/groups-view.ts';
 import { groupLink, link } from '../state/place.ts';
 import { REFRESH_MS, useAnswer } from '../state/use-answer.ts';
 import { chart, useHistory } from '../ui/chart.ts';
 import { count, counted, duration, size, UNKNOWN } from '../ui/format.ts';
 import { fact, heading } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
-import { anchor, badge, card, figures, firstFew, meter, muted, notice, prose } from '../ui/parts.ts';
+import {
+  anchor,
+  badge,
+  card,
+  figures,
+  firstFew,
+  folded,
+  listed,
+  meter,
+  muted,
+  notice,
+  prose,
+  warnings,
+} from '../ui/parts.ts';
 import { empty, loaded } from '../ui/states.ts';
 import { type Column, rowLink, table } from '../ui/table.ts';
 import { useWhy, whyButton, whyCard } from '../ui/why.ts';
@@ -24,7 +37,7 @@ export function ClusterView(): View {
       ${chart({ title: 'Throughput', measure: 'recordsPerSecond', history })}
       ${chart({ title: 'Lag of all groups', measure: 'lag', history })}
     </div>
-    ${history.data?.note && muted(history.data.note)}
+    ${history.data?.note && warnings([history.data.note])}
     ${mirrorCard(cluster.mirrors)}
     ${card('Brokers', table('Brokers', BROKER_COLUMNS, cluster.brokers))}
     <div class="columns">
@@ -55,22 +68,35 @@ const LEVELS = {
   unknown: ['Unknown', undefined],
 } as const;
 
-function troubleItem({ level, message, effect, advice, why }: Trouble): View {
+function troubleItem({ level, message, rest, effect, advice, why }: Trouble): View {
   const [name, tone] = LEVELS[level];
+  const others = folded(
+    `Show ${count(rest.length)} more`,
+    html`<div class="rest" tabindex="0">${rest.map(prose)}</div>`,
+  );
   return html`<li>
     <div>${badge(name, tone)}</div>
-    <div class="finding">${prose(message)}<div class="muted">${prose(effect)}${advice !== null && prose(advice)}</div></div>
+    <div class="finding">${prose(message)}${rest.length > 0 && others}<div class="muted">${prose(effect)}${advice !== null && prose(advice)}</div></div>
     ${why !== null && html`<div>${whyButton(why, 'Why?', 'quiet')}</div>`}
   </li>`;
 }
 
 function totals({ brokers, topics, partitions }: Cluster): View {
-  const down = brokers.filter(broker => broker.fenced).length;
+  const down = brokers.filter(({ state }) => state === 'down').length;
+  const silent = brokers.filter(({ state }) => state === 'silent').length;
+  const unsized = brokers.filter(({ disks }) => 'absent' in disks).length;
   const disks = brokers.flatMap(disksOf);
   const toned = (tone: string, amount: number | null, what: string): View =>
     Boolean(amount) && html`<span class=${tone}>${count(amount)} ${what}</span>`;
   return figures([
-    { label: 'Brokers', value: count(brokers.length), note: toned('bad', down, 'down') || 'all up' },
+    {
+      label: 'Brokers',
+      value: count(brokers.length),
+      note:
+        down + silent === 0
+          ? 'all up'
+          : listed([toned('bad', down, 'down'), toned('bad', silent, 'not answering')].filter(Boolean)),
+    },
     { label: 'Topics', value: count(topics), note: anchor(link('/topics'), 'Show all') },
     {
       label: 'Partitions',
@@ -79,12 +105,13 @@ function totals({ brokers, topics, partitions }: Cluster): View {
         toned('bad', partitions.offline, 'offline') ||
         toned('warn', partitions.underReplicated, 'under-replicated') ||
         toned('', partitions.reassigning, 'moving') ||
-        'all in sync',
+        // The cluster has not yet noticed a broker that has just died, and without a quorum it never will.
+        (silent > 0 ? 'state uncertain' : 'all in sync'),
     },
     {
       label: 'On disk',
       value: disks.length === 0 ? UNKNOWN : size(logBytes(disks)),
-      note: 'with all replicas',
+      note: unsized === 0 ? 'with all replicas' : `without ${counted(unsized, 'broker')}`,
     },
   ]);
 }
@@ -110,8 +137,9 @@ export function diskSpace(disk: Disk | undefined): View {
   return meter(`${size(disk.usableBytes)} free`, share, share > 0.9 ? 'warn' : undefined);
 }
 
-export function brokerState({ fenced }: BrokerRow): View {
-  return fenced ? badge('Down', 'bad') : badge('Up', 'good');
+export function brokerState({ state }: BrokerRow): View {
+  if (state === 'up') return badge('Up', 'good');
+  return badge(state === 'down' ? 'Down' : 'Not answering', 'bad');
 }
 
 const BROKER_COLUMNS: readonly Column<BrokerRow>[] = [
@@ -151,7 +179,11 @@ function laggards(history: History): View {
   const most = Number(behind[0]!.lag);
   const columns: Column<(typeof behind)[number]>[] = [
     { title: 'Group', kind: 'text', cell: ({ group }) => rowLink(groupLink(group), group) },
-    { title: 'Lag', kind: 'number', cell: ({ lag }) => meter(count(lag), Number(lag) / most, 'violet') },
+    {
+      title: 'Lag',
+      kind: 'number',
+      cell: row => meter(lagText({ ...row, uncommitted: '0' }), Number(row.lag) / most, 'violet'),
+    },
     LAG_TIME_COLUMN,
   ];
   return table('Groups with the most lag', columns, behind);
@@ -168,7 +200,11 @@ function quorum(found: Cluster['quorum']): View {
         return silent ? badge('Silent', 'bad') : badge('Follower');
       },
     },
-    { title: 'Behind', kind: 'number', cell: ({ lag }) => counted(lag, 'record') },
+    {
+      title: 'Behind',
+      kind: 'number',
+      cell: ({ lag, silentMs }) => (silentMs === null ? UNKNOWN : counted(lag, 'record')),
+    },
     {
       title: 'Last heard',
       kind: 'number',

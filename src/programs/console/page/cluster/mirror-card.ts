@@ -1,10 +1,16 @@
 import type { MirrorRow } from '../../api.ts';
-import { count, duration, UNKNOWN } from '../ui/format.ts';
+import { count, duration, UNKNOWN, withLocalTimes } from '../ui/format.ts';
 import { html, type View } from '../ui/html.ts';
 import { badge, card, firstFew, meter, type Tone } from '../ui/parts.ts';
 import { type Column, table } from '../ui/table.ts';
 
-const STATE_TONES: Readonly<Record<string, Tone>> = { copying: 'good', 'first copy': 'info', paused: 'warn' };
+const STATE_TONES: Readonly<Record<string, Tone>> = {
+  copying: 'good',
+  'first copy': 'info',
+  paused: 'warn',
+  waiting: 'warn',
+  stopped: 'bad',
+};
 const NOTE_TONES: Readonly<Record<string, Tone>> = { problem: 'bad', warning: 'warn' };
 
 const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
@@ -12,7 +18,7 @@ const capitalized = (text: string): string => text.charAt(0).toUpperCase() + tex
 /** A mirror with a problem does not look well, even if its other topics are being copied. */
 function stateBadge({ state, notes }: MirrorRow): View {
   const hasProblem = notes.some(({ level }) => level === 'problem');
-  return badge(capitalized(state), hasProblem ? 'warn' : STATE_TONES[state]);
+  return badge(capitalized(state), hasProblem && state !== 'stopped' ? 'warn' : STATE_TONES[state]);
 }
 
 const COLUMNS: readonly Column<MirrorRow>[] = [
@@ -42,7 +48,7 @@ export function mirrorCard(mirrors: readonly MirrorRow[]): View {
     notes.map(
       ({ level, text }) => html`<li>
         <div>${badge(capitalized(level), NOTE_TONES[level])}</div>
-        <div class="finding"><b>${name}</b>: ${text}</div>
+        <div class="finding"><b>${name}</b>: ${withLocalTimes(text)}</div>
       </li>`,
     ),
   );

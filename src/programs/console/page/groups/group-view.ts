@@ -1,12 +1,12 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Group, GroupPartitionRow, MemberRow } from '../../api.ts';
+import type { Group, GroupPartitionRow, MemberRow, TransactionWait } from '../../api.ts';
 import { deleteGroupDialog, resetOffsetsDialog, skipRecordDialog } from '../actions/group-actions.ts';
 import { useFrame } from '../state/frame.ts';
-import { link, topicLink } from '../state/place.ts';
+import { link, topicLink, transactionLink, transactionName } from '../state/place.ts';
 import { REFRESH_MS, useAnswer } from '../state/use-answer.ts';
 import { chart, useHistory } from '../ui/chart.ts';
-import { count, ranges, UNKNOWN } from '../ui/format.ts';
+import { count, duration, ranges, UNKNOWN } from '../ui/format.ts';
 import { fact, heading, tabs } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
 import { usePagedTable } from '../ui/paged-table.ts';
@@ -24,6 +24,9 @@ import {
   lagTimeText,
   stateBadge,
 } from './groups-view.ts';
+
+/** A healthy pipeline waits for a young transaction all the time. */
+const WAIT_SHOWN_MS = 5000;
 
 export function GroupView({ group }: { group: string }): View {
   const { readOnly, open } = useFrame();
@@ -59,6 +62,7 @@ function GroupBody({ group }: { group: Group }): View {
   const [wasBehind, setBehind] = useState(false);
   if (!wasBehind && highestLag(group) > 0) setBehind(true);
   return html`${doubt !== null && notice('warn', prose(doubt))}
+    ${group.waitsFor.filter(({ hangs, ageMs }) => hangs || (ageMs ?? 0) >= WAIT_SHOWN_MS).map(waitNotice)}
     ${wasBehind && h(WhyCard, { question: { question: 'lag', group: id } })}
     <div class="columns">
       ${chart({ title: 'Committed', measure: 'recordsPerSecond', history })}
@@ -69,6 +73,23 @@ function GroupBody({ group }: { group: Group }): View {
       { id: 'topics', label: 'Topics', view: () => groupTopics(group) },
       { id: 'members', label: 'Members', view: () => h(GroupMembers, { group: id }) },
     ])}`;
+}
+
+function waitNotice(wait: TransactionWait): View {
+  const { hangs, ageMs, partitions } = wait;
+  const places = Array.from(
+    Map.groupBy(partitions, ({ topic }) => topic),
+    ([topic, own]) => `${topic} ${ranges(own.map(({ partition }) => partition))}`,
+  );
+  const name = anchor(transactionLink(wait), transactionName(wait));
+  const state = hangs
+    ? 'It hangs, and will not end by itself.'
+    : `It has been open for ${duration(ageMs ?? 0)}.`;
+  return notice(
+    hangs ? 'warn' : 'info',
+    html`<p>The group waits for the transaction of ${name} in ${places.join('; ')}. ${state}</p>`,
+    whyButton({ question: 'lso', ...partitions[0]! }, 'What to do', 'quiet'),
+  );
 }
 
 const noOffsets = (): View =>
@@ -83,8 +104,7 @@ function GroupPartitions({ id: group, kind }: Group): View {
       icon: 'right',
     });
   // A share group gives up a record by itself, after some deliveries.
-  const actions =
-    readOnly || kind === 'share' ? [] : [{ title: 'Actions', untitled: true, wide: true, cell: skip }];
+  const actions = readOnly || kind === 'share' ? [] : [{ title: 'Actions', untitled: true, cell: skip }];
   const columns = (rows: GroupPartitionRow[]): Column<GroupPartitionRow, 'partition' | 'lag'>[] => [
     {
       title: 'Partition',

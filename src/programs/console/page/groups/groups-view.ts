@@ -1,12 +1,12 @@
 import type { GroupKind, GroupRow, Lags } from '../../api.ts';
-import { groupLink, parameter, topicLink } from '../state/place.ts';
+import { groupLink, link, parameter, topicLink } from '../state/place.ts';
 import { queryPicker } from '../ui/fields.ts';
 import { count, counted, duration, UNKNOWN } from '../ui/format.ts';
 import { heading } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
 import { icon } from '../ui/icon.ts';
 import { usePagedTable } from '../ui/paged-table.ts';
-import { anchor, badge, listed, meter, muted } from '../ui/parts.ts';
+import { anchor, badge, listed, meter } from '../ui/parts.ts';
 import { empty } from '../ui/states.ts';
 import { type Column, rowLink } from '../ui/table.ts';
 
@@ -33,11 +33,12 @@ export function stateBadge(state: string): View {
 }
 
 /** The most records that a group can be behind. */
-export function highestLag({ lag, uncommitted }: Lags): bigint {
+export function highestLag({ lag, uncommitted }: Pick<Lags, 'lag' | 'uncommitted'>): bigint {
   return BigInt(lag ?? 0) + BigInt(uncommitted);
 }
 
-export function lagText(lags: Lags): string {
+export function lagText(lags: Omit<Lags, 'lagTime'>): string {
+  if (lags.leftOut > 0) return lags.lag === null ? UNKNOWN : `at least ${count(lags.lag)}`;
   return lags.uncommitted === '0' ? count(lags.lag) : `up to ${count(String(highestLag(lags)))}`;
 }
 
@@ -82,10 +83,11 @@ export function groupColumns(rows: GroupRow[]): Column<GroupRow, 'id' | 'kind' |
   ];
 }
 
-function topicsOf({ topics, topicCount }: GroupRow): View {
+function topicsOf({ id, topics, topicCount }: GroupRow): View {
   const first = topics.slice(0, 3).map(topic => anchor(topicLink(topic), topic));
   if (first.length === 0) return UNKNOWN;
-  return [listed(first), topicCount > first.length && muted(` and ${count(topicCount - first.length)} more`)];
+  const more = anchor(link('/group', { id, tab: 'topics' }), `${count(topicCount - first.length)} more`);
+  return [listed(first), topicCount > first.length && [' and ', more]];
 }
 
 export function GroupsView(): View {

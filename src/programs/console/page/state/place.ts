@@ -1,6 +1,6 @@
 /* The URL is the page's state: the path chooses the view, and the query holds its subject, tab, filter and order. */
 import { useEffect, useReducer } from 'preact/hooks';
-import type { Formats, RecordPlace } from '../../api.ts';
+import type { Formats, RecordPlace, TransactionRow } from '../../api.ts';
 
 /** Parameters of a query. `undefined`, `false` and the empty string stand for a parameter that is left out. */
 export type Query = Record<string, string | number | boolean | undefined>;
@@ -26,6 +26,15 @@ export function link(path: string, query: Query = {}): string {
 export const topicLink = (name: string, tab?: string): string => link('/topic', { name, tab });
 export const subjectLink = (name: string, version?: number): string => link('/subject', { name, version });
 export const groupLink = (id: string): string => link('/group', { id });
+
+/** A transaction that hangs may have no transactional id. */
+export function transactionName({ id, producerId }: Pick<TransactionRow, 'id' | 'producerId'>): string {
+  return id ?? `producer ${producerId}`;
+}
+
+export function transactionLink(transaction: Pick<TransactionRow, 'id' | 'producerId'>): string {
+  return link('/transactions', { filter: transactionName(transaction) });
+}
 
 export function recordLink({ topic, partition, offset }: RecordPlace, formats: Formats = {}): string {
   return link('/record', { topic, partition, offset, ...formats });

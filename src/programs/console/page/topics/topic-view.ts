@@ -18,11 +18,11 @@ import { count, size } from '../ui/format.ts';
 import { fact, heading, tabs } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
 import { usePagedTable } from '../ui/paged-table.ts';
-import { anchor, button, iconButton, muted, notice, prose } from '../ui/parts.ts';
+import { anchor, button, iconButton, muted, notice, prose, warnings } from '../ui/parts.ts';
 import { empty, loaded } from '../ui/states.ts';
 import { WhyCard, whyButton } from '../ui/why.ts';
 import { TopicPartitions } from './topic-partitions.ts';
-import { healthBadge, keeping, withWaiting } from './topics-view.ts';
+import { healthBadge, keeping, sizeText, withWaiting } from './topics-view.ts';
 
 export function TopicView({ topic }: { topic: string }): View {
   const { readOnly, open } = useFrame();
@@ -53,6 +53,7 @@ export function TopicView({ topic }: { topic: string }): View {
     ]);
   return [
     heading({ title: topic, parent: ['Topics', link('/topics')], facts: found && factsOf(found), actions }),
+    warnings(found?.notes),
     found?.mirror && copyNotice(found.mirror),
     found?.tier?.problem && notice('warn', prose(found.tier.problem)),
     answer.problem?.code === 'not-found' ? missing(topic) : loaded(answer, show),
@@ -80,7 +81,7 @@ function factsOf(topic: Topic): View[] {
   return [
     healthBadge(topic.health),
     fact('Records', withWaiting(topic.records, topic)),
-    fact(tier === null ? 'Size' : 'On disk', size(topic.bytes)),
+    fact(tier === null ? 'Size' : 'On disk', sizeText(topic)),
     tier !== null && tier.remoteBytes !== null && fact('In the tier', size(tier.remoteBytes)),
     tier !== null && fact('Records only in the tier', count(tier.remoteOnlyRecords)),
     Boolean(tier?.copyLagBytes) && fact('Not yet copied', size(tier!.copyLagBytes)),

@@ -31,16 +31,20 @@ export function keeping({ cleanupPolicy, retentionMs }: TopicRow): string {
   return cleanupPolicy.includes('delete') ? `compacted, ${retention(retentionMs)}` : 'compacted';
 }
 
+type Sized = Pick<TopicRow, 'bytes'> & Partial<Pick<TopicRow, 'unsizedPartitions'>>;
+
+export function sizeText({ bytes, unsizedPartitions }: Sized): string {
+  return (bytes !== null && unsizedPartitions ? 'at least ' : '') + size(bytes);
+}
+
 /** The column for a size, with bars that compare the given rows. */
-export function sizeColumn(
-  rows: readonly { bytes: number | null }[],
-): Column<{ bytes: number | null }, 'bytes'> {
+export function sizeColumn(rows: readonly Sized[]): Column<Sized, 'bytes'> {
   const most = Math.max(...rows.map(({ bytes }) => bytes ?? 0));
   return {
     title: 'Size',
     kind: 'number',
     sort: 'bytes',
-    cell: ({ bytes }) => meter(size(bytes), (bytes ?? 0) / most),
+    cell: row => meter(sizeText(row), (row.bytes ?? 0) / most),
   };
 }
 

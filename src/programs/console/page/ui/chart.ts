@@ -50,6 +50,9 @@ function Chart({ title, measure, history }: ChartProps): View {
   const line = `M ${points.map(({ x, y }) => `${x.toFixed(2)} ${y.toFixed(2)}`).join(' L ')}`;
   const isDrawn = shown !== undefined && end > start;
 
+  // An older value must not pass for the present one.
+  const isUnknown = pointer === undefined && history.data?.samples.at(-1)?.[measure] === null;
+
   const onPointerMove = (event: PointerEvent): void => {
     const { left, width } = (event.currentTarget as Element).getBoundingClientRect();
     setPointer((100 * (event.clientX - left)) / width);
@@ -66,7 +69,7 @@ function Chart({ title, measure, history }: ChartProps): View {
   return html`<figure class="card chart">
     <figcaption>
       <div>${title}</div>
-      <span class="value">${shown === undefined ? UNKNOWN : text(shown.value)}</span> ${unit}
+      <span class="value">${shown === undefined || isUnknown ? UNKNOWN : text(shown.value)}</span> ${unit}
       ${isDrawn && pointer !== undefined && ` at ${clockTime(shown.time)}`}
     </figcaption>
     <div class="plot ${colour}" onPointerMove=${onPointerMove} onPointerLeave=${() => setPointer(undefined)}>

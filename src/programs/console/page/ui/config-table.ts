@@ -2,7 +2,7 @@ import type { ConfigEntry } from '../../api.ts';
 import { parameter } from '../state/place.ts';
 import type { Answer } from '../state/use-answer.ts';
 import { filterBox, querySwitch } from './fields.ts';
-import { duration, size, UNKNOWN } from './format.ts';
+import { meaningOf, UNKNOWN } from './format.ts';
 import { html, type View } from './html.ts';
 import { badge, muted } from './parts.ts';
 import { empty, loaded } from './states.ts';
@@ -63,11 +63,13 @@ export function configTable(
 function shownValue({ name, value, sensitive }: ConfigEntry): View {
   if (sensitive) return muted('Secret');
   if (!value) return muted(UNKNOWN);
-  const amount = Number(value);
-  const isLarge = Number.isSafeInteger(amount) && amount >= 1000;
-  const unit = [name.endsWith('.ms') && duration, name.endsWith('.bytes') && size].find(Boolean);
-  const meaning = isLarge && unit && muted(` ${unit(amount)}`.replaceAll(' ', '\u00a0'));
-  return html`<code>${breakable(value)}</code> ${meaning}`;
+  return html`<code>${breakable(value)}</code> ${meaning(name, value)}`;
+}
+
+/** The value of a setting in words, to stand after its number. */
+export function meaning(key: string, value: string): View {
+  const words = meaningOf(key, value);
+  return words !== undefined && muted(` ${words}`.replaceAll(' ', '\u00a0'));
 }
 
 /** Lets a line end after a dot or a comma. */

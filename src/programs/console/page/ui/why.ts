@@ -3,8 +3,9 @@ import { h } from 'preact';
 import type { Explanation, Question } from '../../api.ts';
 import { useFrame } from '../state/frame.ts';
 import { type Answer, useAnswer } from '../state/use-answer.ts';
+import { meaning } from './config-table.ts';
 import { dialog } from './dialog.ts';
-import { localTime } from './format.ts';
+import { meaningOf, withLocalTimes, zonedSecond } from './format.ts';
 import { html, type View } from './html.ts';
 import { button, card, firstFew, iconButton, notice, prose } from './parts.ts';
 import { loaded } from './states.ts';
@@ -76,14 +77,19 @@ export function whyCard(question: Question, answer: Answer<Explanation>): View {
   return card(wording(question), loaded(answer, show));
 }
 
+function detailText([name, value]: [string, string]): string {
+  const words = meaningOf(name, value);
+  return `${name}: ${withLocalTimes(value)}${words === undefined ? '' : ` (${words})`}`;
+}
+
 function explained(
   { answers, advice, tables = [], causes, notes }: Explanation,
   isJournalOpen: boolean,
 ): View {
   const entries = causes.toReversed().map(({ time, broker, subject, message, details }) => {
-    const facts = [`node ${broker}`, subject, ...details.map(([name, value]) => `${name}: ${value}`)];
-    const line = [localTime(time).slice(0, 19), ...facts].join(' · ');
-    return html`<li><p>${message}</p><small class="muted">${line}</small></li>`;
+    const facts = [`node ${broker}`, subject, ...details.map(detailText)];
+    const line = [zonedSecond(time), ...facts].join(' · ');
+    return html`<li><p>${withLocalTimes(message)}</p><small class="muted">${line}</small></li>`;
   });
   const figures = tables.map(({ title, head, rows }) => {
     const columns = head.map(
@@ -91,7 +97,7 @@ function explained(
         title: name,
         ...(name === 'topic' && { kind: 'text' }),
         wide: at > 3 || name === 'directory' || name.includes('.'),
-        cell: row => row[at],
+        cell: row => [withLocalTimes(`${row[at]}`), meaning(name, `${row[at]}`)],
       }),
     );
     return html`<div class="why-table"><h3>${title}</h3>${table(title, columns, rows)}</div>`;
