@@ -32,8 +32,8 @@ export function ledBy(
 }
 
 /**
- * Asks all leaders at once, each for all its partitions, and merges their answers by {@link partitionKey}. The error of a
- * request becomes the answer for its partitions.
+ * Asks all leaders at once, each for all its partitions, and merges their answers by {@link partitionKey}. The error of
+ * a request becomes the answer for its partitions.
  */
 export async function askLeaders<Answer>(
   places: readonly LedPartition[],
@@ -51,7 +51,7 @@ export async function askLeaders<Answer>(
 
 /**
  * Finds the partitions with an open transaction, with two ListOffsets for each broker. That needs only Describe, and
- * costs a broker far less than a list of the producers of every partition. `unanswered` has the partitions without a result.
+ * costs a broker far less than a list of the producers of every partition. `unanswered` have no result.
  */
 export async function findHeld(
   client: ClusterClient,

@@ -21,7 +21,7 @@ import { orRefusal } from './refusals.ts';
 /**
  * A transaction that has records in a partition and has not ended there.
  * - `live`: its coordinator will end it. An abort in one partition would tear it apart.
- * - `hanging`: no coordinator will end it in this partition. `id` is the transactional id of its producer, if one has it.
+ * - `hanging`: no coordinator will end it in this partition. `id` is its producer's transactional id, if any.
  * - `unclear`: no coordinator has reported it, but some transactions are not visible, for the given `reason`.
  * - `copied`: `mirror` has copied it. It ends with the source's marker, or with a forced promotion.
  */
@@ -172,7 +172,8 @@ async function whyHidden(client: ClusterClient, answered: ReadonlySet<number>): 
     if (DENIED.has(error.code)) {
       return `you may not see all transactions. Use a login with Describe on all transactional ids and on ${STATE_TOPIC}`;
     }
-    if (!ABSENT.has(error.code)) throw error;
+    if (!ABSENT.has(error.code))
+      return `the coordinators cannot be asked (${error.message}). Check the brokers`;
   }
   return undefined;
 }

@@ -8,11 +8,17 @@ import { someOf } from './some-of.ts';
 /** The default of `transaction.max.timeout.ms`. A coordinator lets no transaction live longer. */
 const LATE_MS = 15 * 60_000;
 
+/** A held partition in which it is unknown whether the transaction hangs. */
+export interface Doubt extends TopicPartition {
+  readonly reason: string;
+  /** Its first held record is older than a transaction may get. */
+  readonly isLate: boolean;
+}
+
 export interface TransactionSurvey {
   readonly held: readonly HeldPartition[];
   readonly open: readonly OpenTransaction[];
-  /** The partitions that have been held for longer than a transaction may last, where it is unknown whether one hangs. */
-  readonly doubts: readonly (TopicPartition & { readonly reason: string })[];
+  readonly doubts: readonly Doubt[];
   /** The partitions whose leader has not answered, or is not one of the brokers. */
   readonly unchecked: readonly TopicPartition[];
 }
@@ -29,17 +35,15 @@ export async function surveyTransactions(
     ...open.flatMap(each => (each.kind === 'unclear' ? [[keyOf(each), each.reason] as const] : [])),
     ...Array.from(failures, ([key, { code }]) => [key, failureText(code)] as const),
   ]);
-  // A login with few rights cannot judge any transaction, and most of them end in a moment.
   const unclear = held.filter(each => reasons.has(keyOf(each)));
-  const late = await heldSince(client, unclear, client.runtime.clock.wallMs() - LATE_MS);
+  const late = new Set(await heldSince(client, unclear, client.runtime.clock.wallMs() - LATE_MS));
   return {
     held,
     open,
-    doubts: late.map(({ topic, partition }) => ({
-      topic,
-      partition,
-      reason: reasons.get(partitionKey(topic, partition))!,
-    })),
+    doubts: unclear.map(each => {
+      const { topic, partition } = each;
+      return { topic, partition, reason: reasons.get(keyOf(each))!, isLate: late.has(each) };
+    }),
     unchecked: [...partitions.filter(({ leader }) => !brokers.has(leader)), ...unanswered],
   };
 }
@@ -50,18 +54,22 @@ function failureText(code: number): string {
     : `the request for its producers has failed with ${errorName(code)}`;
 }
 
-export function hangingOf({ open }: Pick<TransactionSurvey, 'open'>): HangingTransaction[] {
+export function hangingOf({ open }: TransactionSurvey): HangingTransaction[] {
   return open.filter(each => each.kind === 'hanging');
 }
 
 /** A sentence for each reason among the doubts. */
-export function doubtTexts({ doubts }: Pick<TransactionSurvey, 'doubts'>): string[] {
+export function doubtTexts(doubts: readonly Doubt[]): string[] {
   return Array.from(
     Map.groupBy(doubts, ({ reason }) => reason),
     ([reason, own]) =>
-      `A transaction has been open for over ${LATE_MS / 60_000} minutes in ${someOf(own.map(keyOf))}. ` +
-      `It is unknown whether it hangs, because ${reason}.`,
+      `It is unknown whether a transaction hangs in ${someOf(own.map(keyOf))}, because ${reason}.`,
   );
+}
+
+/** The doubts that deserve a warning. A login with few rights can judge no transaction, and most end in a moment. */
+export function lateDoubtTexts({ doubts }: TransactionSurvey): string[] {
+  return doubtTexts(doubts.filter(({ isLate }) => isLate));
 }
 
 function keyOf({ topic, partition }: TopicPartition): string {

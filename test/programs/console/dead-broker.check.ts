@@ -59,7 +59,9 @@ test('a share group whose state has no leader holds up neither the charts nor th
   shareOffsets(client, 'workers').then(release, release);
   expect(await api.call('GET /api/history', {})).toMatchObject({
     samples: [{ lag: 1 }],
-    note: 'The lag leaves out 1 group whose offsets cannot be read.',
+    note:
+      'The lag leaves out 1 group whose offsets cannot be read. ' +
+      'The throughput leaves out 1 partition for which no leader answers.',
   });
   expect((await api.call('GET /api/groups', {})).rows).toMatchObject([
     { id: 'readers', lag: '1', problem: null },

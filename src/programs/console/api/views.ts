@@ -59,7 +59,7 @@ export interface Disk {
 export interface Quorum {
   leaderId: number;
   leaderEpoch: number;
-  /** `silent`: the voter does not vote, or does not answer. `silentMs` is `null` if the leader has never heard from it. */
+  /** `silent`: the voter does not vote or answer. `silentMs` is `null` if the leader has never heard from it. */
   voters: { id: number; lag: number; silentMs: number | null; silent: boolean }[];
 }
 

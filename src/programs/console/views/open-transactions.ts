@@ -89,7 +89,7 @@ export function identityOf({
   return `${kind} ${producer.producerId}`;
 }
 
-/** The age of a transaction, given its partitions. Nobody knows the start of one that hangs, so its last write counts. */
+/** The age of a transaction, given its partitions. The start of one that hangs is unknown, so its last write counts. */
 export function ageOf(session: UserSession, parts: readonly OpenTransaction[]): number | null {
   const times = parts
     .map(each =>

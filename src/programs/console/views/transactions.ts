@@ -6,7 +6,7 @@ import {
 } from '../../../common/client/admin/transactions.ts';
 import type { HangingTransaction } from '../../diagnosis/open-transactions.ts';
 import { someOf } from '../../diagnosis/some-of.ts';
-import { doubtTexts, hangingOf, type TransactionSurvey } from '../../diagnosis/transaction-survey.ts';
+import { hangingOf, lateDoubtTexts, type TransactionSurvey } from '../../diagnosis/transaction-survey.ts';
 import type { Page, Routes, TransactionRow } from '../api.ts';
 import { ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
@@ -67,7 +67,7 @@ export async function transactionPage(
   const unchecked = survey.unchecked.map(keyOf);
   return withNotes({ rows: page, total }, [
     ...notes,
-    ...doubtTexts(survey),
+    ...lateDoubtTexts(survey),
     ...(unchecked.length > 0
       ? [`A transaction may hang unseen in partitions for which no leader answers: ${someOf(unchecked)}.`]
       : []),

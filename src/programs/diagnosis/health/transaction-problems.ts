@@ -2,7 +2,7 @@ import { partitionKey } from '../../../common/client/cluster/topic-partition.ts'
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import { restOf, someOf } from '../some-of.ts';
 import type { Suggest } from '../suggest.ts';
-import { doubtTexts, hangingOf } from '../transaction-survey.ts';
+import { hangingOf, lateDoubtTexts } from '../transaction-survey.ts';
 import { notChecked, type Problem, problem } from './problem.ts';
 import type { Survey } from './survey.ts';
 
@@ -32,5 +32,5 @@ export function* transactionProblems({ transactions }: Survey, suggest: Suggest)
       partition,
     };
   }
-  for (const text of doubtTexts(transactions)) yield notChecked(text, `Then run: ${list}`);
+  for (const text of lateDoubtTexts(transactions)) yield notChecked(text, `Then run: ${list}`);
 }

@@ -76,7 +76,10 @@ function troubleItem({ level, message, rest, effect, advice, why }: Trouble): Vi
   );
   return html`<li>
     <div>${badge(name, tone)}</div>
-    <div class="finding">${prose(message)}${rest.length > 0 && others}<div class="muted">${prose(effect)}${advice !== null && prose(advice)}</div></div>
+    <div class="finding">
+      ${prose(message)}${rest.length > 0 && others}
+      <div class="muted">${prose(effect)}${advice !== null && prose(advice)}</div>
+    </div>
     ${why !== null && html`<div>${whyButton(why, 'Why?', 'quiet')}</div>`}
   </li>`;
 }

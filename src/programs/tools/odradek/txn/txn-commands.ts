@@ -102,7 +102,7 @@ const hanging = command({
     const newestMs = context.runtime.clock.wallMs() - (args.minutes ?? -Infinity) * MINUTE_MS;
     const found = hangingOf(survey).filter(({ producer }) => producer.lastTimestamp <= newestMs);
     const unchecked = survey.unchecked.map(({ topic, partition }) => partitionKey(topic, partition));
-    const gaps = doubtTexts(survey);
+    const gaps = doubtTexts(survey.doubts);
     if (unchecked.length > 0) gaps.push(`Not checked, because no leader answers: ${someOf(unchecked)}.`);
     const lines = found.map(({ topic, partition, producer }) => ({
       topic,

@@ -96,7 +96,14 @@ test('a login that cannot judge transactions doubts only those that are open for
   await served.must('acl allow User:other describe --transactional-id *');
 
   expect(aboutTransactions(await served.must('cluster status --json'))).toMatchObject([
-    { kind: 'not-checked', message: expect.stringMatching(/ in orders-1\. .* may not see all transactions/) },
+    {
+      kind: 'not-checked',
+      message: expect.stringMatching(/ in orders-1, because you may not see all transactions/),
+    },
   ]);
-  expect(await served.run('txn hanging')).toMatchObject({ exitCode: 1, stdout: '' });
+  expect(await served.run('txn hanging')).toMatchObject({
+    exitCode: 1,
+    stdout: '',
+    stderr: expect.stringContaining('hangs in orders-0, orders-1, because'),
+  });
 });
