@@ -180,9 +180,9 @@ test('partitions are judged by their worst state, and a topic that cannot lose a
   await cluster.node(3).server.stop();
   await awaitVerdict(2, ['broker-down', 'no-leader', 'below-min-isr', 'under-replicated', 'no-redundancy']);
   expect((await check()).problems.map(({ topic }) => topic)).toEqual([
+    undefined,
     'single',
     'strict',
-    undefined,
     'orders',
     'single',
   ]);
