@@ -1,4 +1,5 @@
 import { parseInt64 } from '../../common/base/int64.ts';
+import { matchesAny } from '../../common/base/text/name-patterns.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import { MIRROR_STATE_KEY } from '../../common/config/dynamic/dynamic-broker-keys.ts';
 import type { CopyEnd, MirrorSelection } from '../../common/protocol/mirror-structs.ts';
@@ -151,6 +152,10 @@ function parsed<Value>(text: string | undefined): Value | undefined {
 /** Reads a value of `odradek.mirror.state`. */
 export function copyRecordOf(text: string | undefined): CopyRecord | undefined {
   return parsed(text);
+}
+
+export function selectsGroup({ groups, excludedGroups }: MirrorSelection, id: string): boolean {
+  return matchesAny(groups, id) && !matchesAny(excludedGroups, id);
 }
 
 /** Whether the copy takes no more records and offsets from its source. */

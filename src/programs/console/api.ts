@@ -47,6 +47,7 @@ import type {
   Produce,
   QuotaRow,
   Resend,
+  ResentRecord,
   UserRow,
 } from './api/changes.ts';
 
@@ -122,11 +123,16 @@ export interface Routes {
   /** `lag` watches the group for two seconds before it answers. */
   'GET /api/why': { request: Question; response: Explanation };
 
+  /** The records of the topic that this session has sent again. */
+  'GET /api/resent': { request: { topic: string }; response: { records: ResentRecord[] } };
+
+  /** Changes nothing. The id is for one of the next three routes, in the same session, within ten minutes. */
+  'POST /api/change-id': { request: Nothing; response: { changeId: string } };
   'POST /api/create-topic': { request: NewTopic; response: Done };
   'POST /api/produce': { request: Produce; response: { written: RecordPlace[] } };
   'POST /api/resend': { request: Resend; response: { written: RecordPlace[] } };
   /** Changes nothing. The preview can be applied once, by the same session, within ten minutes. */
   'POST /api/preview': { request: Change; response: Preview };
-  /** Fails with `stale-preview` if the subject is no longer as the preview has shown it. */
+  /** Fails with `stale-preview` if the subject is no longer as the preview has shown it. A repeat gets the first answer. */
   'POST /api/apply': { request: { preview: string }; response: Done };
 }

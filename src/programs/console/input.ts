@@ -15,8 +15,11 @@ export type Fields<T> = { readonly [Key in keyof Required<T>]: Reader<T[Key]> };
 const TEXT_MAX = 10_000;
 const INT32_MAX = 0x7fff_ffff;
 
+/** `name` is the path of a field, or else words that begin the sentence. */
 export function wrong(name: string, expected: string): ProblemError {
-  return new ProblemError('bad-request', `${name || 'The request'} must be ${expected}.`);
+  const error = new ProblemError('bad-request', `${name || 'The request'} must be ${expected}.`);
+  if (/^[a-z]\S*$/.test(name)) error.problem.field = name;
+  return error;
 }
 
 export function textUpTo(max: number): Reader<string> {
@@ -61,7 +64,7 @@ export const inputBytes: Reader<InputBytes> = (value, name) => {
   // Node would skip other characters, and so write other bytes than were meant.
   const isBase64 = typeof base64 === 'string' && !/[^A-Za-z0-9+/]/.test(base64.replace(/==?$/, ''));
   if (isBase64) return { base64 };
-  throw wrong(name, 'a text, null or {"base64": "..."}');
+  throw wrong(name, typeof base64 === 'string' ? 'valid Base64' : 'a text, null or {"base64": "..."}');
 };
 
 export function oneOf<const T extends string>(...choices: readonly T[]): Reader<T> {
@@ -75,6 +78,11 @@ export function oneOf<const T extends string>(...choices: readonly T[]): Reader<
 export function optional<T>(read: Reader<T>): Reader<T | undefined> {
   return (value, name) =>
     value === undefined || value === null || value === '' ? undefined : read(value, name);
+}
+
+/** For a field that narrows a removal. An empty value must not widen it, so it does not count as left out. */
+export function ifPresent<T>(read: Reader<T>): Reader<T | undefined> {
+  return (value, name) => (value === undefined ? undefined : read(value, name));
 }
 
 export function nullable<T>(read: Reader<T>): Reader<T | null> {

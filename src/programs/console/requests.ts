@@ -7,6 +7,7 @@ import type {
   Paging,
   Produce,
   Question,
+  QuotaRow,
   RecordFilter,
   RecordPlace,
   Resend,
@@ -16,6 +17,7 @@ import {
   type Fields,
   fieldOf,
   flag,
+  ifPresent,
   inputBytes,
   integer,
   list,
@@ -114,7 +116,10 @@ export const question = variants<Question>('question', {
   healing: object<Asking<'healing'>>({ question: oneOf('healing'), topic: optional(topicName) }),
 });
 
+const changeId = optional(text);
+
 export const newTopic = object<NewTopic>({
+  changeId,
   topic: topicName,
   partitions: optional(integer(1)),
   replicationFactor: optional(integer(1, 0x7fff)),
@@ -137,6 +142,7 @@ const producedRecord = object<Produce['records'][number]>({
 });
 
 export const produce = object<Produce>({
+  changeId,
   topic: topicName,
   keySchema: optional(integer(1)),
   valueSchema: optional(integer(1)),
@@ -149,6 +155,7 @@ const destination = object<{ topic: string; partition?: number }>({
 });
 
 export const resend = object<Resend>({
+  changeId,
   topic: topicName,
   records: list(object<Resend['records'][number]>({ partition, offset }), 1, 100),
   to: optional((value, name) => (value === 'origin' ? value : destination(value, name))),
@@ -175,6 +182,10 @@ const patterns = (read: Reader<string>) =>
     ),
   );
 const byteRate = optional(integer(1, Number.MAX_SAFE_INTEGER));
+const quotaOwner = object<QuotaRow['entity'][number]>({
+  type: oneOf('user', 'client-id', 'ip'),
+  name: nullable(text),
+});
 
 export const change = variants<Change>('action', {
   'give-rights': object<ChangeOf<'give-rights'>>({
@@ -190,6 +201,27 @@ export const change = variants<Change>('action', {
     producerByteRate: byteRate,
     consumerByteRate: byteRate,
   }),
+  'remove-acls': object<ChangeOf<'remove-acls'>>({
+    action: oneOf('remove-acls'),
+    principal: text,
+    host: ifPresent(text),
+    permission: ifPresent(oneOf('allow', 'deny')),
+    operation: ifPresent(text),
+    resourceType: ifPresent(text),
+    resourceName: ifPresent(text),
+    prefixed: ifPresent(flag),
+  }),
+  'remove-quotas': object<ChangeOf<'remove-quotas'>>({
+    action: oneOf('remove-quotas'),
+    entity: list(quotaOwner, 1, 2),
+    keys: ifPresent(list(text, 1, CONFIGS_MAX)),
+  }),
+  'delete-user': object<ChangeOf<'delete-user'>>({
+    action: oneOf('delete-user'),
+    user: text,
+    withRights: optional(flag),
+  }),
+  'set-password': object<ChangeOf<'set-password'>>({ action: oneOf('set-password'), user: text }),
   'delete-topic': object<ChangeOf<'delete-topic'>>({ action: oneOf('delete-topic'), topic: topicName }),
   'empty-topic': object<ChangeOf<'empty-topic'>>({ action: oneOf('empty-topic'), topic: topicName }),
   'alter-topic': object<ChangeOf<'alter-topic'>>({
@@ -204,5 +236,6 @@ export const change = variants<Change>('action', {
     to: text,
     topics: optional(list(resetTopic, 1, 10_000)),
   }),
+  'skip-record': object<ChangeOf<'skip-record'>>({ action: oneOf('skip-record'), group: text, ...PLACE }),
   'delete-group': object<ChangeOf<'delete-group'>>({ action: oneOf('delete-group'), group: text }),
 });

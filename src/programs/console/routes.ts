@@ -1,7 +1,8 @@
+import type { Attempt } from './actions/attempt.ts';
 import { applyPreview, previewChange } from './actions/previews.ts';
 import { createTopic } from './actions/topic-changes.ts';
-import { produceRecords, resendRecords } from './actions/write-records.ts';
-import type { Routes } from './api.ts';
+import { produceRecords, resendRecords, resentRecords } from './actions/write-records.ts';
+import type { Repeatable, Routes } from './api.ts';
 import { aclPage, quotaPage, userPage } from './views/access.ts';
 import { clusterOverview } from './views/cluster-overview.ts';
 import { brokerConfig, topicConfig } from './views/configs.ts';
@@ -17,6 +18,7 @@ import { topicSchemas } from './records/topic-schemas.ts';
 import * as requests from './requests.ts';
 import { subjectDetails, subjectDiff, subjectPage } from './schemas/subject-views.ts';
 import type { Route } from './route.ts';
+import type { UserSession } from './user-session.ts';
 
 type RequestOf<Name extends keyof Routes> = Routes[Name]['request'];
 type ResponseOf<Name extends keyof Routes> = Routes[Name] extends { response: infer Response }
@@ -28,6 +30,14 @@ type ResponseOf<Name extends keyof Routes> = Routes[Name] extends { response: in
 /** The reader of a route's request. The compiler holds its fields against the type in `api.ts`. */
 function fieldsOf<Name extends keyof Routes>(fields: Fields<RequestOf<Name>>) {
   return object<RequestOf<Name>>(fields);
+}
+
+/** Makes a change take effect once for each `changeId`. */
+function once<Request extends Repeatable, Response>(
+  change: (session: UserSession, request: Request, attempt: Attempt) => Promise<Response>,
+) {
+  return (session: UserSession, request: Request): Promise<Response> =>
+    session.changes.once(request.changeId, request, attempt => change(session, request, attempt));
 }
 
 const { paging, FILTER, FORMATS, PLACE } = requests;
@@ -178,10 +188,16 @@ export const ROUTES: { readonly [Name in keyof Routes]: Route<RequestOf<Name>, R
   'GET /api/users': { access: 'read', read: fieldsOf<'GET /api/users'>(paging('name')), json: userPage },
   'GET /api/quotas': { access: 'read', read: fieldsOf<'GET /api/quotas'>(paging('entity')), json: quotaPage },
   'GET /api/why': { access: 'read', read: requests.question, json: explain },
+  'GET /api/resent': { access: 'read', read: ofTopic, json: resentRecords },
 
-  'POST /api/create-topic': { access: 'change', read: requests.newTopic, json: createTopic },
-  'POST /api/produce': { access: 'change', read: requests.produce, json: produceRecords },
-  'POST /api/resend': { access: 'change', read: requests.resend, json: resendRecords },
+  'POST /api/change-id': {
+    access: 'change',
+    read: nothing,
+    json: async ({ changes }) => ({ changeId: changes.issueId() }),
+  },
+  'POST /api/create-topic': { access: 'change', read: requests.newTopic, json: once(createTopic) },
+  'POST /api/produce': { access: 'change', read: requests.produce, json: once(produceRecords) },
+  'POST /api/resend': { access: 'change', read: requests.resend, json: once(resendRecords) },
   'POST /api/preview': { access: 'change', read: requests.change, json: previewChange },
   'POST /api/apply': {
     access: 'change',

@@ -18,7 +18,11 @@ import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
 import { SCHEMAS_TOPIC } from '../../common/schemas/topic/topic-records.ts';
 import { OAuthBearerClient } from '../../common/security/oauth/oauth-bearer.ts';
+import { scramMechanism } from '../../common/security/sasl/scram-credential.ts';
 import type { SaslClient } from '../../common/security/sasl/sasl-mechanism.ts';
+import type { Attempt } from './actions/attempt.ts';
+import { ChangeMemory } from './actions/change-memory.ts';
+import { ResentRecords } from './actions/resent-records.ts';
 import type { Done, History } from './api.ts';
 import { BrokerWatch } from './broker-watch.ts';
 import { type ConsoleSettings, TOKEN_MECHANISM } from './console-settings.ts';
@@ -63,7 +67,9 @@ export class UserSession {
   /** The share groups for which a request for offsets is overdue, and still running. */
   readonly lateGroups = new Set<string>();
   /** The changes that were previewed, by the id of their preview. */
-  readonly previews: ExpiringMap<() => Promise<Done>>;
+  readonly previews: ExpiringMap<(attempt: Attempt) => Promise<Done>>;
+  readonly changes: ChangeMemory;
+  readonly resent = new ResentRecords();
   readonly histories: ExpiringMap<Series>;
   /** The look-ups for the lag as a time, by partition and offset. A denied topic has an entry under its name. */
   readonly oldestUnread: ExpiringMap<{ record?: FirstRecord['record']; running?: Promise<void> }>;
@@ -114,6 +120,7 @@ export class UserSession {
     this.subjectRights = new SubjectRights(SCHEMAS_TOPIC, operations);
     this.cache = new ExpiringMap(runtime.clock, CACHE_MAX);
     this.previews = new ExpiringMap(runtime.clock, PREVIEWS_MAX);
+    this.changes = new ChangeMemory(runtime);
     this.histories = new ExpiringMap(runtime.clock, HISTORIES_MAX);
     this.oldestUnread = new ExpiringMap(runtime.clock, OLDEST_UNREAD_MAX);
     this.startedMs = runtime.clock.monotonicMs();
@@ -124,6 +131,14 @@ export class UserSession {
     return this.client.isClosed;
   }
 
+  /** The principal that the brokers see; `undefined` if only they know it, as for a certificate or a ticket. */
+  get principal(): string | undefined {
+    const { sasl, tls } = this.settings.security;
+    const isAnonymous = sasl === undefined && tls?.certificateChain === undefined;
+    const user = this.user ?? (isAnonymous ? 'ANONYMOUS' : sasl?.user);
+    return user === undefined ? undefined : `User:${user}`;
+  }
+
   /** Whether a broker has been asked to check the user's password. */
   get hasTriedPassword(): boolean {
     return this.login?.wasTried === true;
@@ -132,6 +147,17 @@ export class UserSession {
   /** Rejects unless a broker accepts the login. The watch stays out: it would take a delayed refusal for silence. */
   async checkLogin(): Promise<void> {
     await describeCluster(this.probeClient);
+  }
+
+  /** Runs `set`, which gives the session's own user a new password. The session outlives that, to show the password. */
+  async replacePassword(password: string, set: () => Promise<void>): Promise<void> {
+    const { runtime } = this.settings;
+    const { login, user } = this;
+    if (login === undefined || scramMechanism(login.mechanism) === undefined) return await set();
+    login.next = new SaslLogin(runtime, silentLogger, { mechanism: login.mechanism, user: user!, password });
+    await set();
+    await awaitPropagation(this.client);
+    login.replacement = login.next;
   }
 
   /**
@@ -210,7 +236,8 @@ export class UserSession {
   }
 
   sweep(): void {
-    for (const map of [this.cache, this.previews, this.histories, this.oldestUnread]) map.sweep();
+    for (const map of [this.cache, this.previews, this.changes, this.histories, this.oldestUnread])
+      map.sweep();
   }
 
   close(): void {
@@ -222,6 +249,10 @@ export class UserSession {
 export class WatchedLogin extends SaslLogin {
   /** Whether a broker has been asked to check the password. */
   wasTried = false;
+  /** The login with a password that has replaced the given one. */
+  replacement: SaslLogin | undefined;
+  /** The login with a password that is being set. It becomes the replacement when a broker refuses the old one. */
+  next: SaslLogin | undefined;
   private readonly onRefused: (refusal: KafkaError) => void;
   private readonly token: UserToken | undefined;
 
@@ -247,10 +278,16 @@ export class WatchedLogin extends SaslLogin {
 
   override async logIn(to: HostAndPort, ask: AskOnConnection): Promise<number> {
     this.wasTried = true;
+    const { replacement } = this;
     try {
-      return await super.logIn(to, ask);
+      return await (replacement === undefined ? super.logIn(to, ask) : replacement.logIn(to, ask));
     } catch (error) {
-      if (error instanceof KafkaError && !UNANSWERED.has(error.code)) this.onRefused(error);
+      if (!(error instanceof KafkaError) || UNANSWERED.has(error.code)) throw error;
+      if (this.next !== replacement) {
+        this.replacement = this.next;
+        throw new KafkaError(Errors.NETWORK_EXCEPTION, 'the password has just been replaced');
+      }
+      this.onRefused(error);
       throw error;
     }
   }

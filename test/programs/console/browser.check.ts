@@ -474,11 +474,12 @@ describe('actions', () => {
     expect(await tab.field('Select all').isChecked()).toBe(false);
     await tab.field('Select all').check();
     await tab.button('Send 250 again').click();
+    await tab.field('Send them once more').check();
     // The second part fails once, and the first is not sent twice.
     let parts = 0;
     await tab.page.route('**/api/resend', route => (++parts === 2 ? route.abort() : route.continue()));
     await tab.button('Send').click();
-    await tab.sees('100 of 250 are sent.', 'does not answer', 'may have been written');
+    await tab.sees('100 of 250 are sent.', 'does not answer', 'may have taken effect');
     await tab.button('Send the rest').click();
     await expect.poll(() => tab.page.locator('dialog').count()).toBe(0);
     await tab.page.unroute('**/api/resend');

@@ -305,7 +305,7 @@ test('change the retention', async () => {
   await tab.button('Back').click();
   await tab.field('retention.ms').fill('30d');
   await tab.button('Preview').click();
-  await tab.sees(`${7 * DAY_MS} ${30 * DAY_MS}`, 'odradek topic alter invoices');
+  await tab.sees(`${7 * DAY_MS} 7 days ${30 * DAY_MS} 30 days`, 'odradek topic alter invoices');
   expect(await tab.page.locator('dialog .notice').count()).toBe(0);
   expect(await retention()).toBe(7 * DAY_MS);
   await tab.button('Apply').click();

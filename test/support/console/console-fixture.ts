@@ -89,6 +89,8 @@ export const SAMPLES: { readonly [Name in keyof Routes]: readonly Routes[Name]['
     { question: 'tier' },
     { question: 'disk' },
   ],
+  'GET /api/resent': [{ topic }],
+  'POST /api/change-id': [{}],
   'POST /api/create-topic': [{ topic: 'intruder' }],
   'POST /api/produce': [{ topic, records: [{ value: 'intruder' }] }],
   'POST /api/resend': [{ topic, records: [{ partition: 0, offset: '0' }] }],

@@ -864,8 +864,8 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       });
       const other = await ConsoleClient.open(served.link());
       expect(await other.problem('POST /api/apply', { preview })).toMatchObject(stale);
-      await api.call('POST /api/apply', { preview: preview! });
-      expect(await api.problem('POST /api/apply', { preview })).toMatchObject(stale);
+      const done = await api.call('POST /api/apply', { preview: preview! });
+      expect(await api.call('POST /api/apply', { preview: preview! })).toEqual(done);
     });
 
     test('of offsets sets those of the preview, although the end has moved since', async () => {

@@ -28,7 +28,7 @@ export const GUARDED = (Object.keys(ROUTES) as (keyof Routes)[])
   .filter(route => ROUTES[route].access !== 'public')
   .flatMap(route => SAMPLES[route].map(request => ({ route, request: request as object })));
 
-/** The lists that a user without rights gets, empty. Every other route refuses. */
+/** A user without rights gets these lists, empty, and an id for a change. Every other route refuses. */
 const ANSWERED: readonly string[] = [
   'GET /api/cluster',
   'GET /api/history',
@@ -36,6 +36,7 @@ const ANSWERED: readonly string[] = [
   'GET /api/groups',
   'GET /api/transactions',
   'GET /api/why',
+  'POST /api/change-id',
 ];
 
 /** The cluster's ACLs decide every route, with a broker that may be Apache Kafka. */

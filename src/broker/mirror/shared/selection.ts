@@ -7,6 +7,7 @@ import { invalidRequest } from '../../../common/protocol/errors.ts';
 import type { MirrorSelection } from '../../../common/protocol/mirror-structs.ts';
 import { type Acl, AclOperationCode, AclResourceType } from '../../../common/security/acl/acl.ts';
 import { isOfMany, overlapsAnyOf } from '../../../common/security/acl/acl-patterns.ts';
+import { selectsGroup } from '../../metadata/mirrors.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { denies } from './acl-hand-over.ts';
 
@@ -114,10 +115,6 @@ export function selectsPrefix({ topics, excludedTopics }: MirrorSelection, prefi
       prefix,
     );
   return isWithin(topics) && !isWithin(excludedTopics);
-}
-
-export function selectsGroup({ groups, excludedGroups }: MirrorSelection, id: string): boolean {
-  return matchesAny(groups, id) && !matchesAny(excludedGroups, id);
 }
 
 /** Only the rights of applications are copied. An administrator of the source gets no rights over this cluster. */

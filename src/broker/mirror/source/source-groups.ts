@@ -19,7 +19,8 @@ import {
 } from '../../../common/protocol/mirror-structs.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { note } from '../shared/notes.ts';
-import { literalNames, selectsGroup } from '../shared/selection.ts';
+import { selectsGroup } from '../../metadata/mirrors.ts';
+import { literalNames } from '../shared/selection.ts';
 import type { SourceCluster, SourceTopic } from './source-cluster.ts';
 
 /** So many requests are pipelined, because a source in another region answers each one late. */

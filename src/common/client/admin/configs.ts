@@ -35,7 +35,7 @@ export interface ConfigSetting extends ConfigResource {
 }
 
 /** The config source of a default value. */
-const DEFAULT_SOURCE = 5;
+export const DEFAULT_SOURCE = 5;
 const SET = 0;
 const DELETE = 1;
 

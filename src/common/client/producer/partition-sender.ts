@@ -22,6 +22,11 @@ export interface ProducerOptions {
   readonly onRefused?: ((record: RecordInput, error: KafkaError) => void) | undefined;
   /** If set, it is called for each written batch, and `send` rejects only when all partitions have their result. */
   readonly onWritten?: ((batch: WrittenBatch) => void) | undefined;
+  /**
+   * If set, a batch does not fail when its time is over. It is sent again, with the same sequence, when the promise
+   * of this function resolves.
+   */
+  readonly onStalled?: ((error: KafkaError) => Promise<void>) | undefined;
 }
 
 /** Records that have been written at consecutive offsets. */
@@ -156,7 +161,7 @@ export class PartitionSender {
 
   private async sendAlone(records: Records): Promise<WrittenBatch[]> {
     const bytes = this.encode(records, this.sequence);
-    const retry = new RetryTimer(this.client.runtime, this.options.timeoutMs ?? RETRY_TIMEOUT_MS);
+    let retry = this.newRetryTimer();
     for (;;) {
       const error = await this.attempt(bytes);
       if (!(error instanceof KafkaError)) return [this.noteWritten(records, error)];
@@ -171,11 +176,28 @@ export class PartitionSender {
         const before = await this.sendAlone(records.slice(0, middle));
         return [...before, ...(await this.sendAlone(records.slice(middle)))];
       }
-      const isLast = retry.isExpired || error.code === Errors.UNKNOWN_TOPIC_OR_PARTITION;
-      if (!isRetriable(error.code) || isLast) throw error;
+      if (!mayPass(error)) throw error;
+      retry = await this.awaitRetry(error, retry);
+    }
+  }
+
+  /** Waits until a batch may be sent again, and returns the timer for that. Throws when the batch is given up. */
+  private async awaitRetry(error: KafkaError, retry: RetryTimer): Promise<RetryTimer> {
+    try {
+      if (retry.isExpired) throw error;
       await retry.pause();
       await this.leaders.refresh();
+      return retry;
+    } catch (failure) {
+      const { onStalled } = this.options;
+      if (onStalled === undefined || !(failure instanceof KafkaError && mayPass(failure))) throw failure;
+      await onStalled(failure);
+      return this.newRetryTimer();
     }
+  }
+
+  private newRetryTimer(): RetryTimer {
+    return new RetryTimer(this.client.runtime, this.options.timeoutMs ?? RETRY_TIMEOUT_MS);
   }
 
   private noteWritten(records: Records, firstOffset: Offset): WrittenBatch {
@@ -240,6 +262,10 @@ export class PartitionSender {
       throw error;
     }
   }
+}
+
+function mayPass({ code }: KafkaError): boolean {
+  return isRetriable(code) && code !== Errors.UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 function batchesOf(records: Records): Records[] {

@@ -10,26 +10,51 @@ import { describeTopics } from '../../../common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import type { Position } from '../../../common/client/cluster/list-offsets.ts';
 import { comparePartitions } from '../../../common/client/cluster/topic-partition.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { findAborted, type Unread } from '../../diagnosis/markers.ts';
+import { checkMirroredReset, mirroredDeletionWarnings } from '../../diagnosis/mirrored-groups.ts';
 import { partitionsNamed } from '../../diagnosis/partition-name.ts';
 import { withRecordLags } from '../../diagnosis/record-lag.ts';
-import { someOf } from '../../diagnosis/some-of.ts';
 import { keyOf } from '../views/group-lag.ts';
 import { describeAnyGroup } from '../views/groups.ts';
 import { wrong } from '../input.ts';
-import { counted, ifGiven, ProblemError } from '../problem.ts';
+import { counted, ifGiven, orRefusal, ProblemError } from '../problem.ts';
 import type { ChangeOf } from '../requests.ts';
 import type { UserSession } from '../user-session.ts';
 import { checkUnchanged, type Plan } from './plan.ts';
+import { takeStep } from './step.ts';
 
 /** A preview names at most this many runs of aborted records. */
 const RUNS_MAX = 100;
 
-/** The offsets that are applied are those of the preview, even if `end` has moved since. */
+type Offsets = ReadonlyMap<string, Position>;
+
+/** A skip never sets a group back, also if the page that offers it is out of date. */
+export function planRecordSkip(session: UserSession, request: ChangeOf<'skip-record'>): Promise<Plan> {
+  const { group, topic, partition } = request;
+  const offset = BigInt(request.offset);
+  const key = keyOf(request);
+  const topics = [{ topic, partitions: [partition] }];
+  return planOffsetReset(session, { group, to: String(offset + 1n), topics }, present => {
+    const committed = present.get(key)?.offset;
+    if (committed === undefined || committed <= offset) return;
+    throw new ProblemError(
+      'stale-preview',
+      `Group ${group} is already past record ${offset} of ${key}: it is at offset ${committed}. Nothing has been done.`,
+    );
+  });
+}
+
+/**
+ * The offsets that are applied are those of the preview, even if `end` has moved since. `checkOffsets` sees the group's
+ * offsets before the preview and before the change, and may throw.
+ */
 export async function planOffsetReset(
-  { client, suggest }: UserSession,
-  request: ChangeOf<'reset-offsets'>,
+  session: UserSession,
+  request: Omit<ChangeOf<'reset-offsets'>, 'action'>,
+  checkOffsets: (present: Offsets) => void = () => {},
 ): Promise<Plan> {
+  const { client, suggest } = session;
   const { group, to } = request;
   const target = parseResetTarget(to);
   if (target === undefined) throw wrong('to', RESET_TARGETS);
@@ -37,6 +62,7 @@ export async function planOffsetReset(
     partitions ? `${topic}:${partitions.join(',')}` : topic,
   );
   const { present, set } = await resettableOffsets(client, group);
+  checkOffsets(present);
   const named = words === undefined ? [...present.values()] : await partitionsNamed(client, words);
   const partitions = [...new Map(named.map(each => [keyOf(each), each])).values()];
   if (partitions.length === 0) {
@@ -47,6 +73,7 @@ export async function planOffsetReset(
     );
   }
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
+  const mirrored = await checkMirroredReset(client, group, topics, [...present.values()]);
   const before = `${await topicIdsOf(client, topics)} ${offsetsText(present)}`;
   const positions = (await planReset(client, async () => present, partitions, target)).sort(
     comparePartitions,
@@ -74,6 +101,7 @@ export async function planOffsetReset(
     summary: `Sets the offsets of group ${group} in ${counted(positions.length, 'partition')}.`,
     warnings: [
       ...membersWarning(members),
+      ...mirrored,
       ...(skipped > 0 ? [`The group will skip up to ${counted(skipped, 'record')}.`] : []),
       ...aborted,
       ...(repeated > 0 ? [`The group will read up to ${counted(repeated, 'record')} again.`] : []),
@@ -84,36 +112,54 @@ export async function planOffsetReset(
       to: String(each.offset),
     })),
     command: suggest('odradek group reset', [group], { to, topic: words, execute: true }),
-    async apply() {
-      const now = await resettableOffsets(client, group);
-      checkUnchanged(
-        `Group ${group}`,
-        before,
-        `${await topicIdsOf(client, topics)} ${offsetsText(now.present)}`,
-      );
-      await set(client, group, positions);
+    async apply(attempt) {
+      await takeStep(session, attempt, {
+        async check() {
+          const now = (await resettableOffsets(client, group)).present;
+          checkOffsets(now);
+          checkUnchanged(`Group ${group}`, before, `${await topicIdsOf(client, topics)} ${offsetsText(now)}`);
+        },
+        run: () => set(client, group, positions),
+        async isDone() {
+          const now = (await resettableOffsets(client, group)).present;
+          return positions.every(each => now.get(keyOf(each))?.offset === each.offset);
+        },
+      });
       return `Reset group ${group}.`;
     },
   };
 }
 
-export async function planGroupDeletion({ client, suggest }: UserSession, group: string): Promise<Plan> {
+export async function planGroupDeletion(session: UserSession, group: string): Promise<Plan> {
+  const { client, suggest } = session;
   const { described } = await describeAnyGroup(client, group);
   const { present } = await resettableOffsets(client, group);
   return {
     summary: `Deletes group ${group} with its offsets in ${counted(present.size, 'partition')}.`,
     warnings: [
       ...membersWarning(described.members.length),
+      ...(await mirroredDeletionWarnings(client, group, [...present.values()])),
       'A consumer that joins the group later starts as if the group were new.',
     ],
     changes: [...present.values()]
       .sort(comparePartitions)
       .map(each => ({ subject: keyOf(each), from: String(each.offset), to: null })),
     command: suggest('odradek group delete', [group]),
-    async apply() {
-      const now = await resettableOffsets(client, group);
-      checkUnchanged(`Group ${group}`, offsetsText(present), offsetsText(now.present));
-      await deleteGroup(client, group);
+    async apply(attempt) {
+      await takeStep(session, attempt, {
+        async check() {
+          const now = await resettableOffsets(client, group);
+          checkUnchanged(`Group ${group}`, offsetsText(present), offsetsText(now.present));
+        },
+        run: () => deleteGroup(client, group),
+        errorOfRepeat: Errors.GROUP_ID_NOT_FOUND,
+        async isDone() {
+          const found = await orRefusal(describeAnyGroup(client, group));
+          if (!(found instanceof KafkaError)) return false;
+          if (found.code !== Errors.GROUP_ID_NOT_FOUND) throw found;
+          return true;
+        },
+      });
       return `Deleted group ${group}.`;
     },
   };
@@ -131,7 +177,7 @@ async function abortedWarnings(client: ClusterClient, ranges: readonly Unread[])
     names.length > 0 &&
       `These offsets among them hold aborted records: ${names.slice(0, RUNS_MAX).join(', ')}${more}. A consumer with ` +
         'read_committed never gets those. One with read_uncommitted does, and may be stuck at one of them instead.',
-    unread.length > 0 && `It is not known which records are aborted in ${someOf(unread)}.`,
+    unread.length > 0 && `It is not known which records are aborted in ${unread.join(', ')}.`,
   ];
   return warnings.filter(warning => warning !== false);
 }
@@ -147,7 +193,7 @@ async function topicIdsOf(client: ClusterClient, topics: readonly string[]): Pro
   return (await describeTopics(client, topics)).map(({ id }) => id).join();
 }
 
-function offsetsText(offsets: ReadonlyMap<string, Position>): string {
+function offsetsText(offsets: Offsets): string {
   return Array.from(offsets, ([key, { offset }]) => `${key}=${offset}`)
     .sort()
     .join();

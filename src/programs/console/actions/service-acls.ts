@@ -17,7 +17,6 @@ import {
   WILDCARD_PRINCIPAL,
 } from '../../../common/security/acl/acl.ts';
 import { covers } from '../../../common/security/acl/acl-patterns.ts';
-import { someOf } from '../../diagnosis/some-of.ts';
 import type { NamePattern, Preview, ServiceRights } from '../api.ts';
 import { wrong } from '../input.ts';
 import { counted, ifGiven } from '../problem.ts';
@@ -27,10 +26,13 @@ import { clusterOf, topicsOf } from '../views/inventory.ts';
 
 const { TOPIC, GROUP, TRANSACTIONAL_ID } = AclResourceType;
 /** The options of `odradek acl`, by type of resource. */
-const OPTIONS: Readonly<Record<number, string>> = {
+export const RESOURCE_OPTIONS: Readonly<Record<number, string>> = {
   [TOPIC]: 'topic',
   [GROUP]: 'group',
   [TRANSACTIONAL_ID]: 'transactional-id',
+  [AclResourceType.CLUSTER]: 'cluster',
+  [AclResourceType.DELEGATION_TOKEN]: 'delegation-token',
+  [AclResourceType.USER]: 'user-principal',
 };
 
 interface AclPlan extends Pick<Preview, 'changes' | 'warnings'> {
@@ -63,7 +65,7 @@ export async function planAcls(session: UserSession, rights: ServiceRights): Pro
     })),
     commands: resources.map(([resource, { resourceType, resourceName, patternType }]) =>
       session.suggest('odradek acl allow', [principal, ...operationsOn(resource, missing)], {
-        [OPTIONS[resourceType]!]: resourceName,
+        [RESOURCE_OPTIONS[resourceType]!]: resourceName,
         prefix: patternType === PatternType.PREFIXED || undefined,
       }),
     ),
@@ -125,7 +127,7 @@ async function warningsOn(
       ({ resourceType, operation }) => resourceType === type && operation === AclOperationCode.READ,
     );
   const about = (acls: readonly Acl[], words: string): string | false =>
-    acls.length > 0 && `${words}: ${someOf([...new Set(acls.map(resourceText))])}.`;
+    acls.length > 0 && `${words}: ${resourcesText(acls)}.`;
   return [
     others > 0 && `${principal} also keeps ${counted(others, 'other ACL')}.`,
     about(denials, 'An ACL that denies comes first, and there is one for'),
@@ -150,7 +152,11 @@ function isForAll({ patternType, resourceName }: Acl): boolean {
   return patternType === PatternType.LITERAL && resourceName === WILDCARD;
 }
 
+export function resourcesText(acls: readonly Acl[]): string {
+  return [...new Set(acls.map(resourceText))].join(', ');
+}
+
 /** `Topic orders`, or `Topic prefix orders-`. */
-function resourceText({ resourceType, resourceName, patternType }: Acl): string {
+export function resourceText({ resourceType, resourceName, patternType }: Acl): string {
   return `${resourceTypeName(resourceType)} ${patternType === PatternType.PREFIXED ? 'prefix ' : ''}${resourceName}`;
 }

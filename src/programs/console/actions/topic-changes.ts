@@ -5,23 +5,31 @@ import {
   ConfigType,
   describeConfigs,
 } from '../../../common/client/admin/configs.ts';
-import { createPartitions, createTopics, deleteTopicById } from '../../../common/client/admin/topics.ts';
+import { withDefaults } from '../../../common/client/admin/topic-defaults.ts';
+import {
+  createPartitions,
+  createTopics,
+  deleteTopicById,
+  type TopicState,
+} from '../../../common/client/admin/topics.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { demandOf } from '../../../common/config/topic/topic-config.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import { emptyTopic, planEmptying } from '../../diagnosis/emptying.ts';
-import { someOf } from '../../diagnosis/some-of.ts';
 import type { Done, NewTopic } from '../api.ts';
 import { partitionsOf } from '../views/inventory.ts';
 import { readersOf } from '../views/groups.ts';
 import { topicNamed, topicRows } from '../views/topics.ts';
 import { wrong } from '../input.ts';
-import { counted, ifGiven, ProblemError } from '../problem.ts';
+import { counted, ifGiven, orRefusal, ProblemError, problemOf } from '../problem.ts';
 import { topicSchemas } from '../records/topic-schemas.ts';
 import type { ChangeOf } from '../requests.ts';
 import type { UserSession } from '../user-session.ts';
+import type { Attempt } from './attempt.ts';
 import { checkUnchanged, type Plan } from './plan.ts';
-import { REMOVING_KEYS, retentionWarnings } from './retention-warnings.ts';
+import { inheritedValue, REMOVING_KEYS, retentionWarnings } from './retention-warnings.ts';
+import { type NamedStep, takeStep, takeSteps } from './step.ts';
 
 /** There is no `m`, which one user takes for minutes and another for months. */
 const UNIT_MS: Readonly<Record<string, bigint>> = { s: 1_000n, min: 60_000n, h: 3_600_000n, d: 86_400_000n };
@@ -32,10 +40,32 @@ function inMs(key: string, value: string): string {
   return key.endsWith('.ms') && unit !== undefined ? String(BigInt(count!) * UNIT_MS[unit]!) : value;
 }
 
-export async function createTopic({ client, suggest }: UserSession, request: NewTopic): Promise<Done> {
+/** `undefined` if the topic does not exist, or is hidden from the user. */
+async function topicIfAny(session: UserSession, name: string): Promise<TopicState | undefined> {
+  const found = await orRefusal(topicNamed(session, name));
+  if (!(found instanceof KafkaError)) return found;
+  if (problemOf(found).code === 'unreachable') throw found;
+  return undefined;
+}
+
+/** Throws `stale-preview` if the topic is gone, or if another topic has its name. */
+async function checkSameTopic(session: UserSession, { name, id }: TopicState): Promise<void> {
+  checkUnchanged(`Topic ${name}`, id, (await topicIfAny(session, name))?.id ?? '');
+}
+
+export async function createTopic(session: UserSession, request: NewTopic, attempt: Attempt): Promise<Done> {
+  const { client, suggest } = session;
   const { topic, partitions, replicationFactor } = request;
   const configs = new Map(request.configs?.map(({ name, value }) => [name, inMs(name, value)]));
-  await createTopics(client, [{ name: topic, partitions, replicationFactor, configs }]);
+  const isNew = (await topicIfAny(session, topic)) === undefined;
+  await takeStep(session, attempt, {
+    run: () => createTopics(client, [{ name: topic, partitions, replicationFactor, configs }]),
+    ...(isNew && { errorOfRepeat: Errors.TOPIC_ALREADY_EXISTS }),
+    async isDone() {
+      const count = (await topicIfAny(session, topic))?.partitions.length;
+      return isNew && count !== undefined && count === (partitions ?? count);
+    },
+  });
   const command = suggest('odradek topic create', [topic], {
     partitions: partitions?.toString(),
     replicas: replicationFactor?.toString(),
@@ -67,13 +97,17 @@ export async function planTopicDeletion(session: UserSession, name: string): Pro
         ? []
         : [`It is a copy. The mirror ${mirror} copies it again, unless its selection leaves the topic out.`]),
       ...(tiered === true ? ['Its records in remote storage are deleted too.'] : []),
-      ...(groups.length > 0 ? [`These groups read it: ${someOf(groups)}.`] : []),
+      ...(groups.length > 0 ? [`These groups read it: ${groups.join(', ')}.`] : []),
     ],
     changes: [{ subject: `${name} (id ${topic.id})`, from: content, to: null }],
     command: session.suggest('odradek topic delete', [name]),
-    async apply() {
-      checkUnchanged(`Topic ${name}`, topic.id, (await topicNamed(session, name)).id);
-      await deleteTopicById(session.client, topic);
+    async apply(attempt) {
+      await takeStep(session, attempt, {
+        check: () => checkSameTopic(session, topic),
+        run: () => deleteTopicById(session.client, topic),
+        errorOfRepeat: Errors.UNKNOWN_TOPIC_ID,
+        isDone: async () => (await topicIfAny(session, name))?.id !== topic.id,
+      });
       return `Deleted topic ${name}.`;
     },
   };
@@ -95,7 +129,7 @@ export async function planTopicEmptying(session: UserSession, name: string): Pro
   }
   const range = (from: Offset, to: Offset): string =>
     from < to ? `offsets ${from} to ${sub64(to, 1)}` : `empty, next offset ${to}`;
-  const groups = someOf(readers.map(({ id }) => id));
+  const groups = readers.map(({ id }) => id).join(', ');
   return {
     summary:
       `Deletes ${counted(plan.offsets, 'offset')} of topic ${name}, with all their records. ` +
@@ -118,9 +152,9 @@ export async function planTopicEmptying(session: UserSession, name: string): Pro
         to: range(cut, end),
       })),
     command: session.suggest('odradek topic empty', [name], { execute: true }),
-    async apply() {
-      checkUnchanged(`Topic ${name}`, topic.id, (await topicNamed(session, name)).id);
-      return await emptyTopic(session.client, plan);
+    async apply(attempt) {
+      const check = (): Promise<void> => checkSameTopic(session, topic);
+      return (await takeStep(session, attempt, { check, run: () => emptyTopic(session.client, plan) }))!;
     },
   };
 }
@@ -129,6 +163,7 @@ export async function planTopicChange(session: UserSession, request: ChangeOf<'a
   const { client, suggest } = session;
   const { topic: name } = request;
   const configs = new Map(request.configs?.map(({ name: key, value }) => [key, value && inMs(key, value)]));
+  const removed = [...configs].flatMap(([key, value]) => (value === null ? [key] : []));
   const readState = async () => {
     const topic = await topicNamed(session, name);
     const described = await describeConfigs(client, ConfigType.topic, configs.size > 0 ? [name] : [], {
@@ -138,8 +173,14 @@ export async function planTopicChange(session: UserSession, request: ChangeOf<'a
     const entries = (described.get(name) ?? [])
       .filter(each => configs.has(each.name) || REMOVING_KEYS.includes(each.name))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
-    return { id: topic.id, partitions: topic.partitions.length, places: partitionsOf(topic), entries };
+    return {
+      topic,
+      partitions: topic.partitions.length,
+      places: partitionsOf(topic),
+      entries: await withDefaults(client, entries, removed),
+    };
   };
+  const textOf = ({ topic, ...rest }: typeof before): string => JSON.stringify([topic.id, rest]);
   const before = await readState();
   const { partitions = before.partitions } = request;
   if (partitions < before.partitions)
@@ -154,6 +195,19 @@ export async function planTopicChange(session: UserSession, request: ChangeOf<'a
   }
   if (configs.size > 0) await checkConfigs(client, ConfigType.topic, name, configs);
   if (grows) await createPartitions(client, [{ name, count: partitions }], { validateOnly: true });
+  const check = (): Promise<void> => checkSameTopic(session, before.topic);
+  const configuring: NamedStep = {
+    what: 'the configuration',
+    check,
+    run: () => alterConfigs(client, ConfigType.topic, name, configs),
+  };
+  const growing: NamedStep = {
+    what: 'the partitions',
+    check,
+    run: () => createPartitions(client, [{ name, count: partitions }]),
+    errorOfRepeat: Errors.INVALID_PARTITIONS,
+    isDone: async () => (await topicIfAny(session, name))?.partitions.length === partitions,
+  };
   return {
     summary: `Changes topic ${name}.`,
     warnings: [
@@ -165,21 +219,23 @@ export async function planTopicChange(session: UserSession, request: ChangeOf<'a
     ],
     changes: [
       ...(grows ? [{ subject: 'partitions', from: String(before.partitions), to: String(partitions) }] : []),
-      ...Array.from(configs, ([key, to]) => ({
-        subject: key,
-        from: before.entries.find(each => each.name === key)?.value ?? null,
-        to,
-      })),
+      ...Array.from(configs, ([key, to]) => {
+        const entry = before.entries.find(each => each.name === key);
+        const fallback = to === null ? entry && inheritedValue(name, entry) : undefined;
+        return { subject: key, from: entry?.value ?? null, to, ...(fallback !== undefined && { fallback }) };
+      }),
     ],
     command: suggest('odradek topic alter', [name], {
       partitions: grows ? String(partitions) : undefined,
       config: [...configs].flatMap(([key, value]) => (value === null ? [] : [`${key}=${value}`])),
-      'delete-config': [...configs].flatMap(([key, value]) => (value === null ? [key] : [])),
+      'delete-config': removed,
     }),
-    async apply() {
-      checkUnchanged(`Topic ${name}`, JSON.stringify(before), JSON.stringify(await readState()));
-      if (configs.size > 0) await alterConfigs(client, ConfigType.topic, name, configs);
-      if (grows) await createPartitions(client, [{ name, count: partitions }]);
+    async apply(attempt) {
+      checkUnchanged(`Topic ${name}`, textOf(before), textOf(await readState()));
+      await takeSteps(session, attempt, [
+        ...(configs.size > 0 ? [configuring] : []),
+        ...(grows ? [growing] : []),
+      ]);
       return `Changed topic ${name}.`;
     },
   };

@@ -1,30 +1,23 @@
-import type { WrittenBatch } from '../../../common/client/producer/partition-sender.ts';
-import { add64, diff64, max64, min64, parseInt64 } from '../../../common/base/int64.ts';
+import { diff64, max64, min64, parseInt64 } from '../../../common/base/int64.ts';
 import type { ReadRecord } from '../../../common/client/consumer/fetched-records.ts';
-import { RecordProducer, type RoutedRecord } from '../../../common/client/producer/record-producer.ts';
-import { Errors, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
+import { KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordInput } from '../../../common/record/record.ts';
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import { ENCODING_TASK } from '../../decoding/encoding-task.ts';
 import type { EncodedTexts, PartEncoder } from '../../decoding/part-encoder.ts';
 import { readRecord, search } from '../../search/search.ts';
-import type { InputBytes, Problem, Produce, RecordPlace, Resend } from '../api.ts';
+import type { InputBytes, Problem, Produce, RecordPlace, Resend, ResentRecord } from '../api.ts';
 import { topicNamed } from '../views/topics.ts';
 import { wrong } from '../input.ts';
-import { counted, ifGiven, orRefusal, ProblemError, problemOf } from '../problem.ts';
+import { ifGiven, orRefusal, ProblemError, problemOf } from '../problem.ts';
 import { type Origin, originOf, SHARE_GROUP } from '../records/dead-letters.ts';
 import { recordAt } from '../records/find-records.ts';
 import type { UserSession } from '../user-session.ts';
+import type { Attempt } from './attempt.ts';
+import { type Outgoing, writeRecords } from './record-writer.ts';
 
 const RESEND_MAX_BYTES = 64 * 1024 * 1024;
 const NEARBY_OFFSETS_MAX = 200;
-const RETRY_TIMEOUT_MS = 10_000;
-
-interface Outgoing extends Omit<RoutedRecord, 'timestamp'> {
-  readonly topic: string;
-  /** Names a record that is sent again. If the cluster refuses it, the other records are still written. */
-  readonly name?: string;
-}
 
 type Refused = NonNullable<Problem['refused']>;
 
@@ -32,6 +25,7 @@ type Refused = NonNullable<Problem['refused']>;
 export async function produceRecords(
   session: UserSession,
   request: Produce,
+  attempt: Attempt,
 ): Promise<{ written: RecordPlace[] }> {
   const { topic, records } = request;
   const [keys, values] = [await encoded(session, request, 'key'), await encoded(session, request, 'value')];
@@ -42,7 +36,7 @@ export async function produceRecords(
     value: values[index]!,
     headers: headers.map(header => ({ key: header.key, value: bytesOf(header.value) })),
   }));
-  return await write(session, outgoing);
+  return await writeRecords(session, attempt, outgoing);
 }
 
 /** The encoder of the schema that the request names; `undefined` if it names none. */
@@ -99,6 +93,7 @@ function bytesOf(input: InputBytes): Buffer | null {
 export async function resendRecords(
   session: UserSession,
   { topic, records, to }: Resend,
+  attempt: Attempt,
 ): Promise<{ written: RecordPlace[] }> {
   const outgoing: Outgoing[] = [];
   let bytes = 0;
@@ -127,7 +122,23 @@ export async function resendRecords(
     outgoing.push(next);
   }
   if (failure !== undefined) throw failure;
-  return await write(session, outgoing);
+  const { id } = await topicNamed(session, topic);
+  const way = to === undefined ? 'same' : to === 'origin' ? to : 'other';
+  const marks = records.map(
+    (place, index): ResentRecord => ({ ...place, way, to: outgoing[index]!.topic, isWritten: false }),
+  );
+  return await writeRecords(session, attempt, outgoing, (index, state) => {
+    const mark = marks[index]!;
+    if (state === 'refused') session.resent.withdraw(id, mark);
+    else session.resent.note(id, state === 'written' ? { ...mark, isWritten: true } : mark);
+  });
+}
+
+export async function resentRecords(
+  session: UserSession,
+  { topic }: { topic: string },
+): Promise<{ records: ResentRecord[] }> {
+  return { records: session.resent.of((await topicNamed(session, topic)).id) };
 }
 
 /** The copy of an aborted record would be committed. `name` names the record. */
@@ -255,78 +266,4 @@ async function originalOf(
 
 function hasCopy({ key, value, headers }: ReadRecord): boolean {
   return key !== null || value !== null || headers.some(each => !SHARE_GROUP.added.test(each.key));
-}
-
-/** Resolves to the places of the new records, in the order of `records`. */
-async function write(
-  session: UserSession,
-  records: readonly Outgoing[],
-): Promise<{ written: RecordPlace[] }> {
-  const { client } = session;
-  const topics = new Set(records.map(({ topic }) => topic));
-  // A producer would create a missing topic, and a misspelt name must not do that.
-  for (const name of topics) {
-    const { length } = (await topicNamed(session, name)).partitions;
-    if (records.some(({ topic, partition = 0 }) => topic === name && partition >= length)) {
-      throw wrong('partition', `from 0 to ${length - 1} for topic ${name}`);
-    }
-  }
-  const timestamp = client.runtime.clock.wallMs();
-  const stamped = records.map(record => ({ ...record, timestamp }));
-  const places = new Map<RecordInput, RecordPlace>();
-  const onWritten = ({ topic, partition, firstOffset, records: own }: WrittenBatch): void => {
-    for (const [index, record] of own.entries())
-      places.set(record, {
-        topic,
-        partition,
-        offset: String(firstOffset < 0 ? -1 : add64(firstOffset, index)),
-      });
-  };
-  const refusals = new Map<RecordInput, KafkaError>();
-  const onRefused =
-    records[0]?.name === undefined
-      ? undefined
-      : (record: RecordInput, error: KafkaError) => void refusals.set(record, error);
-  let failure: KafkaError | undefined;
-  for (const topic of topics) {
-    const own = stamped.filter(record => record.topic === topic);
-    const producer = new RecordProducer(client, topic, { timeoutMs: RETRY_TIMEOUT_MS, onWritten, onRefused });
-    const error = await orRefusal(producer.send(own));
-    if (!(error instanceof KafkaError)) continue;
-    if (onRefused === undefined || error.code !== Errors.TOPIC_AUTHORIZATION_FAILED) {
-      failure = error;
-      break;
-    }
-    for (const record of own) if (!places.has(record)) onRefused(record, error);
-  }
-  const written = stamped.map(record => places.get(record) ?? null);
-  if (failure !== undefined) throw partialWrite(failure, written);
-  // The broker numbers the records of its batch, which are not those of the request.
-  const refused = stamped.flatMap((record, index) => {
-    const cause = refusals.get(record)?.message.replace(/^.*?Record 0: /s, '');
-    return cause === undefined
-      ? []
-      : [{ index, reason: `${record.name} was refused by ${record.topic}: ${cause}` }];
-  });
-  const [first] = refused;
-  if (first === undefined) return { written: written as RecordPlace[] };
-  throw partialWrite(refusals.get(stamped[first.index]!)!, written, { message: first.reason, refused });
-}
-
-/** Says which records are written, so that nobody sends those again. */
-function partialWrite(
-  error: KafkaError,
-  written: (RecordPlace | null)[],
-  details: Partial<Problem> = {},
-): ProblemError {
-  const known = { ...problemOf(error), ...details };
-  const count = written.filter(place => place !== null).length;
-  const done = count === 0 ? [] : [`Written: ${count} of ${counted(written.length, 'record')}.`];
-  const rest = count > 0 ? 'The others' : written.length > 1 ? 'The records' : 'The record';
-  const next = isRetriable(error.code)
-    ? `${rest} may have been written all the same. Look at the topic before you send anything again.`
-    : known.advice;
-  const failure = new ProblemError(known.code, known.message);
-  Object.assign(failure.problem, known, { advice: [...done, next ?? ''].join(' ').trim() || null, written });
-  return failure;
 }

@@ -1,4 +1,4 @@
-import type { Long } from './common.ts';
+import type { Long, RecordPlace } from './common.ts';
 
 export interface AclRow {
   principal: string;
@@ -23,7 +23,12 @@ export interface QuotaRow {
   values: { key: string; value: number }[];
 }
 
-export interface NewTopic {
+export interface Repeatable {
+  /** From `/api/change-id`. With it, the request can be sent again, and takes effect once. */
+  changeId?: string;
+}
+
+export interface NewTopic extends Repeatable {
   topic: string;
   partitions?: number;
   replicationFactor?: number;
@@ -34,11 +39,11 @@ export interface Done {
   message: string;
   /** The `odradek` command that does the same. */
   command: string;
-  /** Only after `give-rights`. */
+  /** Only after `give-rights` and `set-password`. */
   service?: ServiceSettings;
 }
 
-/** The settings with which a service logs in. No other answer has its password, and the console does not keep it. */
+/** The settings with which a service logs in. The session keeps them for ten minutes, for a repeated `/api/apply`. */
 export interface ServiceSettings {
   /** The texts to copy: `Java`, `librdkafka`, `kafkajs` and, for a private authority, `ca.pem`. */
   files: { name: string; text: string }[];
@@ -75,7 +80,7 @@ export interface ServiceRights {
 /** Text as UTF-8, no value at all, or any bytes. */
 export type InputBytes = string | null | { base64: string };
 
-export interface Produce {
+export interface Produce extends Repeatable {
   topic: string;
   /**
    * An id from `/api/topic-schemas`: each key or value that is text is encoded with this schema. Fails with
@@ -93,7 +98,7 @@ export interface Produce {
 }
 
 /** Writes the key, value and headers of records again, byte for byte, with the present time. */
-export interface Resend {
+export interface Resend extends Repeatable {
   topic: string;
   /** At most 100. */
   records: { partition: number; offset: Long }[];
@@ -101,8 +106,28 @@ export interface Resend {
   to?: 'origin' | { topic: string; partition?: number };
 }
 
+/** A record that this session has sent again. */
+export interface ResentRecord {
+  partition: number;
+  offset: Long;
+  /** Back to its origin, to its own partition, or to a topic that the request has named. */
+  way: 'origin' | 'same' | 'other';
+  /** The topic that it has gone to. */
+  to: string;
+  /** `false` if no broker has confirmed the write, which may have taken effect all the same. */
+  isWritten: boolean;
+}
+
 export type Change =
   | ({ action: 'give-rights' } & ServiceRights)
+  /** Removes the ACLs of a principal that have all the given fields. */
+  | ({ action: 'remove-acls'; principal: string } & Partial<AclRow>)
+  /** Default of `keys`: all that the entity has. */
+  | { action: 'remove-quotas'; entity: QuotaRow['entity']; keys?: string[] }
+  /** `withRights` also removes the user's ACLs and quotas. */
+  | { action: 'delete-user'; user: string; withRights?: boolean }
+  /** Gives the user a random password, for all of its mechanisms. */
+  | { action: 'set-password'; user: string }
   | { action: 'delete-topic'; topic: string }
   /** Deletes the records that the preview has shown, and keeps later ones. */
   | { action: 'empty-topic'; topic: string }
@@ -121,6 +146,8 @@ export type Change =
       /** Default: all that the group has read. */
       topics?: { topic: string; partitions?: number[] }[];
     }
+  /** Sets the group to the offset after this record. It fails if the group is past the record already. */
+  | ({ action: 'skip-record'; group: string } & RecordPlace)
   | { action: 'delete-group'; group: string };
 
 export interface Preview {
@@ -129,9 +156,9 @@ export interface Preview {
   /** One sentence on what will happen. */
   summary: string;
   warnings: string[];
-  /** The first 1,000 of `changeCount`. */
-  changes: { subject: string; from: string | null; to: string | null }[];
+  /** `to` is `null` for a removal. A removed setting has the default that will apply as `fallback`, if that is known. */
+  changes: { subject: string; from: string | null; to: string | null; fallback?: string }[];
   changeCount: number;
-  /** The `odradek` command that does the same. For `give-rights` it has a line for each step, and may have none. */
+  /** The `odradek` command that does the same. A change of rights has a line for each step, and may have none. */
   command: string;
 }

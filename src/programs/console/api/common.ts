@@ -36,6 +36,10 @@ export interface Problem {
   advice: string | null;
   /** The name of Kafka's error code, if a broker has answered with one. */
   kafkaError: string | null;
+  /** After a `bad-request`: the path of the wrong field, such as `records[0].value`. The message begins with it. */
+  field?: string;
+  /** The change may have taken effect. The same request with the same id finishes it, and repeats nothing. */
+  unsettled?: true;
   /** After a failed write: the place of each record that is known to be written, in the order of the request. */
   written?: (RecordPlace | null)[];
   /** After a failed `/api/resend`: the records that would fail again, by their index in the request. */

@@ -2,7 +2,7 @@ import { operationName, resourceTypeName } from '../../../common/client/admin/ac
 import { listAcls } from '../../../common/client/admin/acls.ts';
 import { describeQuotas } from '../../../common/client/admin/quotas.ts';
 import { describeScramUsers } from '../../../common/client/admin/scram-users.ts';
-import { AclPermission, PatternType } from '../../../common/security/acl/acl.ts';
+import { type Acl, AclPermission, PatternType } from '../../../common/security/acl/acl.ts';
 import { scramMechanism } from '../../../common/security/sasl/scram-credential.ts';
 import type { AclRow, Page, Paging, QuotaRow, UserRow } from '../api.ts';
 import type { UserSession } from '../user-session.ts';
@@ -22,17 +22,18 @@ export async function aclPage(
       resource: ({ resourceType, resourceName }) => `${resourceType} ${resourceName}`,
     },
   );
+  return { total, rows: rows.map(aclRow) };
+}
+
+export function aclRow(acl: Acl): AclRow {
   return {
-    total,
-    rows: rows.map(acl => ({
-      principal: acl.principal,
-      host: acl.host,
-      permission: acl.permissionType === AclPermission.ALLOW ? 'allow' : 'deny',
-      operation: operationName(acl.operation),
-      resourceType: resourceTypeName(acl.resourceType),
-      resourceName: acl.resourceName,
-      prefixed: acl.patternType === PatternType.PREFIXED,
-    })),
+    principal: acl.principal,
+    host: acl.host,
+    permission: acl.permissionType === AclPermission.ALLOW ? 'allow' : 'deny',
+    operation: operationName(acl.operation),
+    resourceType: resourceTypeName(acl.resourceType),
+    resourceName: acl.resourceName,
+    prefixed: acl.patternType === PatternType.PREFIXED,
   };
 }
 

@@ -43,12 +43,12 @@ function targetOf({ target = '', time = '', offset = '', shift = '' }: Values): 
 function ResetForm({ topics }: { topics: string[] }): View {
   const [target, setTarget] = useState('beginning');
   const onChange = (event: Event): void => setTarget((event.target as HTMLSelectElement).value);
-  const digits = { ...DIGITS, required: true };
+  const digits = { ...DIGITS, maxlength: 15, required: true };
   return html`<div class="fields">
       ${field({ name: 'target', label: 'Move to', choices: TARGETS, input: { onChange } })}
-      ${target === 'time' && field({ name: 'time', label: timeLabel(), input: { ...TIME, required: true } })}
-      ${target === 'offset' && field({ name: 'offset', label: 'Offset', input: digits })}
-      ${['-', '+'].includes(target) && field({ name: 'shift', label: 'Number of offsets', input: digits })}
+      ${target === 'time' && field({ name: 'time', label: timeLabel(), apiName: 'to', input: { ...TIME, required: true } })}
+      ${target === 'offset' && field({ name: 'offset', label: 'Offset', apiName: 'to', input: digits })}
+      ${['-', '+'].includes(target) && field({ name: 'shift', label: 'Number of offsets', apiName: 'to', input: digits })}
     </div>
     <div class="fields">
       ${field({
@@ -61,11 +61,10 @@ function ResetForm({ topics }: { topics: string[] }): View {
 }
 
 export function skipRecordDialog(group: string, { topic, partition, offset }: RecordPlace): View {
-  const to = String(BigInt(offset) + 1n);
   return changeDialog({
     title: `Skip record ${offset} of ${topic}-${partition}`,
     verb: 'Skip the record',
-    change: () => ({ action: 'reset-offsets', group, to, topics: [{ topic, partitions: [partition] }] }),
+    change: () => ({ action: 'skip-record', group, topic, partition, offset }),
   });
 }
 

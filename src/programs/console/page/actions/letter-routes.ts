@@ -36,7 +36,7 @@ export function routeTable(letters: readonly Chosen[], { leftOut, isFixed, toggl
   return html`<div class="card changes" tabindex="0">${table('Destinations', columns, routes)}</div>`;
 }
 
-function placesOf(letters: readonly Chosen[]): View {
+export function placesOf(letters: readonly Chosen[]): View {
   return [...Map.groupBy(letters, ({ partition }) => partition)]
     .sort(([a], [b]) => a - b)
     .map(([partition, own]) => {

@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks';
 import type { InputBytes, PartSchema, Produce, WriterSchema } from '../../api.ts';
 import { inFull, withQuotedNames } from '../ui/shown-text.ts';
-import { useFrame } from '../state/frame.ts';
-import { ask, badInput, problemOf } from '../state/requests.ts';
+import { ChangeSender } from '../state/change-sender.ts';
+import { badInput, problemOf } from '../state/requests.ts';
 import { useAnswer } from '../state/use-answer.ts';
-import { dialog } from '../ui/dialog.ts';
+import { dialog, useOwnDialog } from '../ui/dialog.ts';
 import { assignments, type Choices, checkbox, field, type Values } from '../ui/fields.ts';
 import { html, type View } from '../ui/html.ts';
 import { button, notice, prose } from '../ui/parts.ts';
@@ -21,7 +21,10 @@ const PLAIN_KINDS: Choices = [
 
 /** Writes one record. A key or value that has a schema is encoded with it, unless the user insists on text. */
 export function ProduceDialog({ topic, partitions }: { topic: string; partitions: number }): View {
-  const { done } = useFrame();
+  const { finish } = useOwnDialog();
+  const [sender] = useState(() => new ChangeSender());
+  // JSON is broken while it is being typed, so that warning waits for the first attempt.
+  const [wasTried, setTried] = useState(false);
   const { data: schemas, problem, reload } = useAnswer('GET /api/topic-schemas', { topic });
   const [chosen, setChosen] = useState<Partial<Record<Part, string>>>({});
   const [texts, setTexts] = useState({ key: '', value: '' });
@@ -35,10 +38,14 @@ export function ProduceDialog({ topic, partitions }: { topic: string; partitions
   const risks = parts.flatMap(part =>
     schemas && kindOf(part) === 'text' ? risksOfText(part, schemas[part]) : [],
   );
+  const flaws = parts.flatMap(part => (kindOf(part) === 'text' ? flawsOfJson(part, texts[part]) : []));
 
   const run = async ({ key, value = '', headers, partition, insists }: Values): Promise<void> => {
+    setTried(true);
     if (risks.length > 0 && insists === undefined)
       throw badInput('Nothing was written. To write text into this topic, tick the box.');
+    if (flaws.length > 0 && insists === undefined)
+      throw badInput('Nothing was written. Correct the JSON, or tick the box to write it as it is.');
     const bytesOf = (part: Part, text: string): InputBytes => {
       if (kindOf(part) === 'base64') return { base64: text.replace(/\s/g, '') };
       const isJson = [text, schemaOf(part)?.template ?? ''].every(each => /^\s*[[{]/.test(each));
@@ -55,11 +62,11 @@ export function ProduceDialog({ topic, partitions }: { topic: string; partitions
       const schema = schemaOf(part);
       if (schema !== undefined) request[`${part}Schema`] = schema.id;
     }
-    const { written } = await ask('POST /api/produce', request).catch(error => {
+    const { written } = await sender.send('POST /api/produce', request).catch(error => {
       if (problemOf(error).code === 'stale-preview') reload();
       throw error;
     });
-    done(writtenMessage(written));
+    finish(writtenMessage(written));
   };
   const kindField = (part: Part, ...more: Choices): View => {
     const schema = schemas?.[part].schema;
@@ -111,10 +118,12 @@ export function ProduceDialog({ topic, partitions }: { topic: string; partitions
       })}
     </div>
     ${
-      risks.length > 0 &&
+      (risks.length > 0 || (wasTried && flaws.length > 0)) &&
       notice('warn', [
         risks.map(prose),
-        prose('Consumers that expect a schema fail on text, and may stop at this record.'),
+        risks.length > 0 &&
+          prose('Consumers that expect a schema fail on text, and may stop at this record.'),
+        wasTried && flaws.map(prose),
         checkbox('insists', 'Write text all the same'),
       ])
     }
@@ -135,6 +144,21 @@ function pastedRow(text: string): Record<Part, string> | undefined {
 function risksOfText(part: Part, { schema, doubt }: PartSchema): string[] {
   if (schema !== null) return [`The ${part}s of this topic have the schema ${schema.label}.`];
   return doubt === null ? [] : [doubt];
+}
+
+/** Text that begins like an object, an array or a member. A line of a log such as `[INFO] started` does not. */
+const LIKE_JSON = /^\s*(\{|\[\s*[[{"']|\[.*\]\s*$|"[^"]*"\s*:)/s;
+
+function flawsOfJson(part: Part, text: string): string[] {
+  try {
+    if (LIKE_JSON.test(text)) JSON.parse(text);
+    return [];
+  } catch (error) {
+    const cause = (error as Error).message;
+    return [
+      `The ${part} looks like JSON, but is not valid: ${cause}. Consumers that expect JSON fail on it.`,
+    ];
+  }
 }
 
 function shownSchema(part: Part, schema: WriterSchema | undefined): View {

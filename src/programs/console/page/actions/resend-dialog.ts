@@ -1,15 +1,17 @@
 /* The dialogs that write records again. */
 import { h } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { Problem, RecordPlace, Resend, SearchLine, SearchRequest } from '../../api.ts';
+import { ChangeSender } from '../state/change-sender.ts';
 import { useFrame } from '../state/frame.ts';
-import { ask, NO_ANSWER, problemOf, stream } from '../state/requests.ts';
-import { dialog } from '../ui/dialog.ts';
+import { NO_ANSWER, problemOf, stream } from '../state/requests.ts';
+import { dialog, useOwnDialog } from '../ui/dialog.ts';
 import { type Choices, field, type Values } from '../ui/fields.ts';
 import { count, counted } from '../ui/format.ts';
 import { html, type View } from '../ui/html.ts';
 import { firstFew, muted, notice, prose } from '../ui/parts.ts';
 import { failure, loading } from '../ui/states.ts';
+import { type EarlierSends, useEarlierSends } from './earlier-sends.ts';
 import { type Chosen, routeOf, routeTable } from './letter-routes.ts';
 import { writtenMessage } from './record-actions.ts';
 
@@ -26,6 +28,7 @@ interface ResendProps {
     place: string;
     target: string | undefined;
     leftOut: readonly string[];
+    earlier: EarlierSends;
     problem: Problem | undefined;
   };
 }
@@ -34,13 +37,14 @@ interface Progress {
   readonly sent: Map<Chosen, RecordPlace>;
   /** The records that would fail again, each with the reason. */
   readonly refused: Map<Chosen, string>;
+  readonly sender: ChangeSender;
 }
 
 /** Sends `records` in parts, until `goesOn` says no after a part. A refused record does not hold up the others. */
 async function sendInParts(
   records: readonly Chosen[],
   to: Resend['to'],
-  { sent, refused }: Progress,
+  { sent, refused, sender }: Progress,
   goesOn: () => boolean,
 ): Promise<void> {
   // The oldest first, so that the records of a partition keep their order.
@@ -56,13 +60,14 @@ async function sendInParts(
   try {
     while (rest.length > 0 && goesOn()) {
       const part = rest.slice(0, PART_RECORDS).map(({ partition, offset }) => ({ partition, offset }));
-      await ask('POST /api/resend', { topic: rest[0]!.topic, records: part, ...(to && { to }) }).then(
-        note,
-        (error: unknown) => {
+      await sender
+        .send('POST /api/resend', { topic: rest[0]!.topic, records: part, ...(to && { to }) })
+        .then(note, (error: unknown) => {
+          // The next attempt must be the same request, with all its records.
+          if (sender.isUnsettled) throw error;
           note(problemOf(error));
           if (problemOf(error).refused === undefined) throw error;
-        },
-      );
+        });
     }
   } finally {
     removeEventListener('beforeunload', askBeforeLeaving);
@@ -82,7 +87,8 @@ function progressView({ sent, refused }: Progress, total: number): View {
 
 /** Writes records of one topic again. Dead letters go back to their origin, unless the user chooses another place. */
 export function ResendDialog({ records: given, gaps = [], stopped }: ResendProps): View {
-  const { done, open } = useFrame();
+  const { enqueue } = useFrame();
+  const { isOpen, finish } = useOwnDialog();
   const { topic } = given[0]!;
   const letters = given.filter(({ origin }) => origin !== null);
   const places: Choices = [
@@ -94,20 +100,18 @@ export function ResendDialog({ records: given, gaps = [], stopped }: ResendProps
   const [leftOut, setLeftOut] = useState<readonly string[]>(stopped?.leftOut ?? []);
   const [isSending, setSending] = useState(false);
   const [interruption, setInterruption] = useState(stopped);
-  const [progress, setProgress] = useState<Progress>(stopped ?? { sent: new Map(), refused: new Map() });
-  const { sent, refused } = progress;
+  const [progress, setProgress] = useState<Progress>(
+    stopped ?? { sent: new Map(), refused: new Map(), sender: new ChangeSender() },
+  );
+  const { sent, refused, sender } = progress;
+  const isFixed = isSending || sender.isUnsettled;
+  const earlier = useEarlierSends(topic, place, stopped?.earlier);
   const isWanted = ({ origin }: Chosen): boolean =>
     place !== 'origin' || (origin !== null && !leftOut.includes(routeOf(origin)));
-  const pending = given.filter(record => isWanted(record) && !sent.has(record));
+  const wanted = given.filter(isWanted);
+  const pending = wanted.filter(record => !earlier.leavesOut(record) && !sent.has(record));
   const total = sent.size + pending.length;
   const untried = pending.filter(record => !refused.has(record));
-  const isClosed = useRef(false);
-  useLayoutEffect(
-    () => () => {
-      isClosed.current = true;
-    },
-    [],
-  );
   // After a failure, the next attempt leaves out the records that are written.
   const run = async ({ topic: target }: Values): Promise<void> => {
     const to = place === 'other' ? { topic: target ?? '' } : place === 'origin' ? place : undefined;
@@ -115,20 +119,20 @@ export function ResendDialog({ records: given, gaps = [], stopped }: ResendProps
     setInterruption(undefined);
     setSending(true);
     const error = await sendInParts(untried.length > 0 ? untried : pending, to, progress, () => {
-      setProgress({ sent, refused });
-      return !isClosed.current;
+      setProgress({ sent, refused, sender });
+      return isOpen();
     }).catch((thrown: unknown) => thrown);
     setSending(false);
-    if (sent.size === total) return done(writtenMessage([...sent.values()]));
+    if (sent.size === total) return finish(writtenMessage([...sent.values()]));
     const problem = error === undefined ? undefined : problemOf(error);
     // The dialog comes back, because only it knows which records are left.
-    if (isClosed.current)
-      open(
+    if (!isOpen())
+      enqueue(
         h(ResendDialog, {
           key: {},
           records: given,
           gaps,
-          stopped: { sent, refused, place, target, leftOut, problem },
+          stopped: { sent, refused, sender, place, target, leftOut, earlier: earlier.state, problem },
         }),
       );
     else if (error !== undefined) throw error;
@@ -138,14 +142,14 @@ export function ResendDialog({ records: given, gaps = [], stopped }: ResendProps
     setLeftOut(leftOut.includes(route) ? leftOut.filter(each => each !== route) : [...leftOut, route]);
   const strays = given.length - letters.length;
   const back = place === 'origin' && [
-    routeTable(letters, { leftOut, toggle, isFixed: isSending }),
+    routeTable(letters, { leftOut, toggle, isFixed }),
     muted(
       'Whoever writes a dead letter chooses its origin. The headers that describe the failure are not sent.',
     ),
     strays > 0 &&
       notice('warn', `Left out: ${counted(strays, 'record')} without a header that names an origin.`),
   ];
-  const placeInput = { onChange, disabled: isSending || sent.size > 0 };
+  const placeInput = { onChange, disabled: isFixed || sent.size > 0 };
   const label =
     untried.length === 0 && refused.size > 0 ? 'Retry the refused' : sent.size > 0 ? 'Send the rest' : 'Send';
   const body = html`${interruption && notice('warn', 'Sending has stopped, because you closed the dialog or left its page.')}
@@ -156,12 +160,12 @@ export function ResendDialog({ records: given, gaps = [], stopped }: ResendProps
     </p>
     ${gaps.length > 0 && notice('warn', gaps.map(prose))}
     ${field({ name: 'place', label: 'Send to', choices: places, initial: place, input: placeInput })}
-    ${back}
-    ${place === 'other' && field({ name: 'topic', label: 'Topic', initial: stopped?.target, input: { required: true } })}`;
+    ${back}${earlier.view(wanted, isFixed)}
+    ${place === 'other' && field({ name: 'topic', label: 'Topic', initial: stopped?.target, input: { required: true, readonly: isFixed } })}`;
   return dialog({
     title: `Send ${counted(total, 'record')} again`,
     body,
-    submit: { label, disabled: pending.length === 0, run },
+    submit: { label, disabled: pending.length === 0 || earlier.state.records === undefined, run },
   });
 }
 

@@ -1,7 +1,7 @@
-/* The dialog that gives a service its user, its ACLs and its quotas, and then shows its client settings. */
+/* The dialogs that give a service its rights or a new password, and then show its client settings. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Change, NamePattern, ServiceRights, ServiceSettings } from '../../api.ts';
+import type { Change, Done, NamePattern, ServiceRights, ServiceSettings } from '../../api.ts';
 import { dialog } from '../ui/dialog.ts';
 import { checkbox, field, type Values } from '../ui/fields.ts';
 import { html, type View } from '../ui/html.ts';
@@ -9,7 +9,7 @@ import { button, command, muted, notice, prose } from '../ui/parts.ts';
 import { changeDialog } from './change-dialog.ts';
 
 const MECHANISMS = ['SCRAM-SHA-512', 'SCRAM-SHA-256'].map(name => [name, name] as const);
-const RATE = { type: 'number', min: 0.001, step: 'any', placeholder: 'The default' };
+const RATE = { type: 'number', min: 0.001, max: 1_000_000, step: 'any', placeholder: 'The default' };
 
 export function rightsDialog(): View {
   const form = html`<div class="fields">
@@ -36,8 +36,21 @@ export function rightsDialog(): View {
     verb: 'Give the rights',
     form,
     change: changeOf,
-    result: ({ message, service }) => h(SettingsDialog, { message, ...service! }),
+    result: settingsDialog,
   });
+}
+
+export function newPasswordDialog(user: string): View {
+  return changeDialog({
+    title: `New password for ${user}`,
+    verb: 'Replace the password',
+    change: () => ({ action: 'set-password', user }),
+    result: settingsDialog,
+  });
+}
+
+function settingsDialog({ message, service }: Done): View {
+  return h(SettingsDialog, { key: {}, message, ...service! });
 }
 
 function changeOf(values: Values): Change {
@@ -83,5 +96,5 @@ function SettingsDialog({
     <div class="row">${files.map(file => button(file.name, () => setShown(file), { pressed: file === shown }))}</div>
     ${command(shown.text)}
     ${files.some(({ name }) => name === 'ca.pem') && muted('The service also needs ca.pem, in its working directory.')}`;
-  return dialog({ title: 'Client settings', body, isOnlyOnce: true });
+  return dialog({ title: 'Client settings', body, isOnlyOnce: hasPassword });
 }

@@ -1,9 +1,9 @@
 /* The dialogs that create, change, empty and delete a topic. */
 import type { ConfigEntry, NewTopic, Topic } from '../../api.ts';
-import { useFrame } from '../state/frame.ts';
-import { navigate, topicLink } from '../state/place.ts';
-import { ask } from '../state/requests.ts';
-import { dialog } from '../ui/dialog.ts';
+import { useState } from 'preact/hooks';
+import { ChangeSender } from '../state/change-sender.ts';
+import { topicLink } from '../state/place.ts';
+import { dialog, useOwnDialog } from '../ui/dialog.ts';
 import { assignments, type Choices, checkbox, field, type Values } from '../ui/fields.ts';
 import { counted } from '../ui/format.ts';
 import { html, type View } from '../ui/html.ts';
@@ -11,14 +11,14 @@ import { muted } from '../ui/parts.ts';
 import { changeDialog } from './change-dialog.ts';
 
 export function CreateTopicDialog(): View {
-  const { done } = useFrame();
+  const { finish } = useOwnDialog();
+  const [sender] = useState(() => new ChangeSender());
   const run = async ({ topic = '', partitions, replicas, configs }: Values): Promise<void> => {
     const request: NewTopic = { topic, configs: assignments(configs, 'Configuration') };
     if (partitions !== undefined) request.partitions = Number(partitions);
     if (replicas !== undefined) request.replicationFactor = Number(replicas);
-    const { message } = await ask('POST /api/create-topic', request);
-    navigate(topicLink(topic));
-    done(message);
+    const { message } = await sender.send('POST /api/create-topic', request);
+    finish(message, topicLink(topic));
   };
   const number = { type: 'number', min: 1, placeholder: "The cluster's default" };
   const body = html`
@@ -30,7 +30,7 @@ export function CreateTopicDialog(): View {
     })}
     <div class="fields">
       ${field({ name: 'partitions', label: 'Partitions', input: number })}
-      ${field({ name: 'replicas', label: 'Replicas', input: number })}
+      ${field({ name: 'replicas', label: 'Replicas', apiName: 'replicationFactor', input: number })}
     </div>
     ${field({
       name: 'configs',

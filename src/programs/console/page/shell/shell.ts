@@ -25,6 +25,7 @@ export function Shell({ user, bootstrap, version, formats, readOnly, logOut }: S
   useNavigation();
   const main = useRef<HTMLElement>(null);
   const [dialog, setDialog] = useState<View>();
+  const [waiting, setWaiting] = useState<View[]>([]);
   const [message, setMessage] = useState('');
   const [revision, setRevision] = useState(0);
   const [, setUtc] = useState(isUtc());
@@ -33,9 +34,9 @@ export function Shell({ user, bootstrap, version, formats, readOnly, logOut }: S
     formats,
     revision,
     open: setDialog,
-    close: () => setDialog(undefined),
+    enqueue: next => setWaiting(old => [...old, next]),
+    close: () => (dialog === undefined ? setWaiting(old => old.slice(1)) : setDialog(undefined)),
     done(text) {
-      setDialog(undefined);
       setMessage(text);
       setRevision(old => old + 1);
     },
@@ -92,7 +93,7 @@ export function Shell({ user, bootstrap, version, formats, readOnly, logOut }: S
       </div>
     </header>
     <main id="main" class="stack" tabindex="-1" ref=${main}>${currentView()}</main>
-    ${dialog}
+    ${dialog ?? waiting[0]}
     <div class="toast" role="status">${message}</div>
   </div>`;
   return h(FrameContext.Provider, { value: frame }, content);

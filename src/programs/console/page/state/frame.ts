@@ -11,7 +11,9 @@ export interface Frame {
   /** Shows a dialog, in place of an open one. */
   open(dialog: ComponentChildren): void;
   close(): void;
-  /** Ends an action: closes its dialog, shows the message for a moment, and raises `revision`. */
+  /** Shows a dialog as soon as no other one is open. It stays when the page changes. */
+  enqueue(dialog: ComponentChildren): void;
+  /** Ends an action: shows the message for a moment, and raises `revision`. */
   done(message: string): void;
 }
 

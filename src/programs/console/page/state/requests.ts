@@ -22,6 +22,9 @@ class ApiError extends Error {
   }
 }
 
+/** The request may have reached the console, but no answer of the console has come back. */
+class NoAnswer extends ApiError {}
+
 /** The connection to the console's own process has failed or was broken off. */
 export const NO_ANSWER: Problem = {
   code: 'unreachable',
@@ -41,7 +44,7 @@ export function badInput(message: string): Error {
 }
 
 function unreachable(): never {
-  throw new ApiError(NO_ANSWER);
+  throw new NoAnswer(NO_ANSWER);
 }
 
 /** An answer that is not of the API comes from a proxy. */
@@ -69,9 +72,9 @@ async function send(route: keyof Routes, request: object, signal: AbortSignal | 
       : fetch(link(path), { method, headers, body: JSON.stringify(request), signal });
   const response = await sent.catch(unreachable);
   if (response.ok) return response;
-  const { error = problemOfProxy(response.status) } = (await response.json().catch(() => ({}))) as {
-    error?: Problem;
-  };
+  const { error } = (await response.json().catch(() => ({}))) as { error?: Problem };
+  if (error === undefined)
+    throw new (response.status >= 500 ? NoAnswer : ApiError)(problemOfProxy(response.status));
   if (error.code === 'no-session') dispatchEvent(new CustomEvent(SESSION_ENDED, { detail: error }));
   throw new ApiError(error);
 }
@@ -81,15 +84,21 @@ export async function ask<Route extends JsonRoute>(
   request: RequestOf<Route>,
   signal: AbortSignal | null = null,
 ): Promise<ResponseOf<Route>> {
+  return await (await send(route, request, signal)).json().catch(unreachable);
+}
+
+/** Asks for a change that has an id. If no answer comes, the error says that the change is unsettled. */
+export async function askForChange<Route extends JsonRoute>(
+  route: Route,
+  request: RequestOf<Route>,
+): Promise<ResponseOf<Route>> {
   try {
-    return await (await send(route, request, signal)).json().catch(unreachable);
+    return await ask(route, request);
   } catch (error) {
-    if (problemOf(error) !== NO_ANSWER || !['POST /api/produce', 'POST /api/resend'].includes(route))
-      throw error;
-    throw new ApiError({
-      ...NO_ANSWER,
-      advice: 'The records may have been written. Look at the topic before you send them again.',
-    });
+    if (!(error instanceof NoAnswer)) throw error;
+    const advice =
+      'The change may have taken effect. Check that the console runs, and try again: nothing is done twice.';
+    throw new ApiError({ ...error.problem, advice, unsettled: true });
   }
 }
 

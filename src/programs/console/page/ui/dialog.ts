@@ -2,8 +2,9 @@ import { h } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Problem } from '../../api.ts';
 import { useFrame } from '../state/frame.ts';
+import { navigate } from '../state/place.ts';
 import { problemOf } from '../state/requests.ts';
-import { submitted, type Values } from './fields.ts';
+import { submitted, type Values, withLabel } from './fields.ts';
 import { html, type View } from './html.ts';
 import { button } from './parts.ts';
 import { failure } from './states.ts';
@@ -21,10 +22,36 @@ interface DialogProps {
   readonly body: View;
   /** Without it, the dialog only shows something, and a click beside it closes it. */
   readonly submit?: Submit | undefined;
-  /** A click beside the dialog leaves it open, because its content cannot be shown again. */
+  /** Only its button closes the dialog, because its content cannot be shown again. */
   readonly isOnlyOnce?: boolean;
+  /** When this value changes, the dialog drops the error that it shows. */
+  readonly step?: unknown;
   /** Further buttons. */
   readonly buttons?: View;
+}
+
+/**
+ * For the component of a dialog whose action takes a while. The user may close the dialog meanwhile, and open another
+ * one, which the late answer must leave alone.
+ */
+export function useOwnDialog() {
+  const { close, done } = useFrame();
+  const isOpen = useRef(true);
+  useLayoutEffect(
+    () => () => {
+      isOpen.current = false;
+    },
+    [],
+  );
+  return {
+    isOpen: (): boolean => isOpen.current,
+    /** Shows the message. If the dialog is still open, closes it and goes to the page `next`. */
+    finish(message: string, next?: string, how?: 'replace'): void {
+      if (isOpen.current && next !== undefined) navigate(next, how);
+      if (isOpen.current) close();
+      done(message);
+    },
+  };
 }
 
 /** A modal dialog. The browser keeps the focus inside it, and closes it on Escape. */
@@ -32,11 +59,23 @@ export function dialog(props: DialogProps): View {
   return h(Dialog, props);
 }
 
-function Dialog({ title, body, submit, isOnlyOnce, buttons }: DialogProps): View {
+function lateText({ message, unsettled }: Problem): string {
+  return unsettled ? `${message} The change may have taken effect.` : message;
+}
+
+/** The second half of a double click would press the button that the first half has brought up. */
+function ignoreSecondClick(event: MouseEvent): void {
+  if (event.detail > 1) event.preventDefault();
+}
+
+function Dialog({ title, body, submit, isOnlyOnce, step, buttons }: DialogProps): View {
   const { close } = useFrame();
+  const own = useOwnDialog();
   const element = useRef<HTMLDialogElement>(null);
   const id = useId();
   const [isBusy, setBusy] = useState(false);
+  // A second submit can come before `isBusy` has its new value.
+  const isRunning = useRef(false);
   const [problem, setProblem] = useState<Problem>();
 
   useLayoutEffect(() => {
@@ -50,17 +89,25 @@ function Dialog({ title, body, submit, isOnlyOnce, buttons }: DialogProps): View
     };
   }, []);
   useLayoutEffect(() => {
-    element.current!.onclose = close;
+    const shown = element.current!;
+    // A page cannot cancel a second Escape, so the dialog opens again.
+    shown.onclose = isOnlyOnce ? () => shown.showModal() : close;
   });
   useLayoutEffect(() => {
     element.current!.querySelector('[role=alert]')?.scrollIntoView({ block: 'center' });
   }, [problem]);
+  useLayoutEffect(() => setProblem(undefined), [step]);
 
   const run = async (values: Values): Promise<void> => {
-    if (isBusy || submit === undefined) return;
+    if (isRunning.current || submit === undefined) return;
+    isRunning.current = true;
     setBusy(true);
     setProblem(undefined);
-    await submit.run(values).catch(error => setProblem(problemOf(error)));
+    await submit.run(values).catch(error => {
+      if (own.isOpen()) setProblem(withLabel(problemOf(error), element.current!));
+      else own.finish(`${title}: ${lateText(problemOf(error))}`);
+    });
+    isRunning.current = false;
     setBusy(false);
   };
   const onClick = (event: Event): void => {
@@ -75,7 +122,7 @@ function Dialog({ title, body, submit, isOnlyOnce, buttons }: DialogProps): View
         ${
           submit &&
           html`<button class="button ${submit.danger ? 'danger' : 'primary'}" aria-disabled=${isBusy}
-            disabled=${submit.disabled}>
+            disabled=${submit.disabled} onClick=${ignoreSecondClick}>
             ${submit.label}
           </button>`
         }

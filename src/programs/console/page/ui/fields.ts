@@ -1,6 +1,7 @@
 /* The controls of forms and toolbars. A field keeps its own value: a form reads all of them when it is submitted. */
 import { h } from 'preact';
 import { useId } from 'preact/hooks';
+import type { Problem } from '../../api.ts';
 import { changeQuery, parameter } from '../state/place.ts';
 import { badInput } from '../state/requests.ts';
 import { html, type View } from './html.ts';
@@ -17,6 +18,8 @@ interface FieldProps {
   readonly choices?: Choices;
   /** Makes the field a text area of so many lines. */
   readonly rows?: number;
+  /** The field of the API that gets the value, if that has another name. */
+  readonly apiName?: string;
   /** Further attributes of the control. */
   readonly input?: Record<string, unknown>;
 }
@@ -41,9 +44,14 @@ export function field(props: FieldProps): View {
   return h(Field, { ...props, key: props.name });
 }
 
-function Field({ name, label, hint, initial, choices, rows, input }: FieldProps): View {
+function Field({ name, label, hint, initial, choices, rows, apiName, input }: FieldProps): View {
   const id = useId();
-  const common = { id, name, 'aria-describedby': hint ? `${id}-hint` : undefined };
+  const common = {
+    id,
+    name,
+    'data-api-name': apiName ?? name,
+    'aria-describedby': hint ? `${id}-hint` : undefined,
+  };
   const typed = { ...common, defaultValue: initial ?? '', autocomplete: 'off', spellcheck: false, ...input };
   let control = html`<input ...${typed} />`;
   if (rows !== undefined) control = html`<textarea rows=${rows} ...${typed} />`;
@@ -69,6 +77,17 @@ export type Values = Readonly<Record<string, string>>;
 
 export function valuesOf(form: HTMLFormElement): Values {
   return Object.fromEntries([...new FormData(form)].filter(([, value]) => value !== '')) as Values;
+}
+
+/** Puts the label of a field of `form` in place of the API's path, with which the server begins its message. */
+export function withLabel(problem: Problem, form: Element): Problem {
+  const { field: path, message } = problem;
+  const controls = [...form.querySelectorAll<HTMLInputElement>('[data-api-name]')];
+  const [control] = (path?.split(/\W+/) ?? []).flatMap(name =>
+    controls.filter(({ dataset }) => dataset['apiName'] === name),
+  );
+  if (control === undefined) return problem;
+  return { ...problem, message: `“${control.labels![0]!.textContent}”${message.slice(path!.length)}` };
 }
 
 /** A handler for `onSubmit` that keeps the browser from sending the form. */

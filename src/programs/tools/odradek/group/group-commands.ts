@@ -4,6 +4,9 @@ import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-clust
 import { changeAll } from '../../frame/all-at-once.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
+import { checkMirroredReset, mirroredDeletionWarnings } from '../../../diagnosis/mirrored-groups.ts';
+import { ifGiven } from '../../../diagnosis/refusals.ts';
+import { committedOffsets } from '../../../../common/client/cluster/group-offsets.ts';
 import { partitionNamed, partitionsNamed } from '../../../diagnosis/partition-name.ts';
 import { notesOnLag, withRecordLags } from '../../../diagnosis/record-lag.ts';
 import { ToolError } from '../../frame/tool-context.ts';
@@ -148,6 +151,9 @@ const reset = command({
       if (partitions.length === 0) {
         throw new ToolError(`group ${group} has read nothing: name topics with --topic`);
       }
+      const topics = [...new Set(partitions.map(({ topic }) => topic))];
+      for (const warning of await checkMirroredReset(client, group, topics, [...present.values()]))
+        context.complain(`Warning: ${warning}`);
       const positions = await planReset(client, async () => present, partitions, target);
       if (args.execute) await set(client, group, positions);
       return positions.map(each => ({
@@ -188,7 +194,10 @@ const remove = command({
   async run(context, args) {
     await withCluster(context, args, client =>
       changeAll(context, args.groups, async (id, own) => {
+        const present = (await ifGiven(committedOffsets(client, id)))?.values() ?? [];
+        const warnings = await mirroredDeletionWarnings(client, id, [...present]);
         await deleteGroup(client, id);
+        for (const warning of warnings) own.complain(`Warning: ${warning}`);
         own.print(`Deleted ${id}`);
       }),
     );

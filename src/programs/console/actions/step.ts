@@ -1,0 +1,86 @@
+import { KafkaError } from '../../../common/protocol/errors.ts';
+import { ifGiven, orRefusal, ProblemError, problemOf } from '../problem.ts';
+import type { UserSession } from '../user-session.ts';
+import type { Attempt } from './attempt.ts';
+
+/** One request of a change to the cluster. Sending it twice in a row must do no harm. */
+export interface Step<Result = unknown> {
+  /** Rejects with `stale-preview` unless the subject is as the preview has shown it. */
+  check?(): Promise<void>;
+  run(): Promise<Result>;
+  /** Whether the cluster is as `run` leaves it. */
+  isDone?(): Promise<boolean>;
+  /** The error that a broker gives if the client has lost the first answer, and has sent the request again. */
+  readonly errorOfRepeat?: number;
+}
+
+/**
+ * Takes a step, and finds out what has become of it if the broker's answer is lost. While that is unknown, the attempt
+ * pauses. Resolves to `undefined` if only `isDone` has shown the success.
+ */
+export async function takeStep<Result>(
+  session: UserSession,
+  attempt: Attempt,
+  step: Step<Result>,
+): Promise<Result | undefined> {
+  await step.check?.();
+  let outcome: Result | KafkaError | undefined = await orRefusal(step.run());
+  while (outcome instanceof KafkaError) {
+    const problem = problemOf(outcome);
+    if (outcome.code === step.errorOfRepeat) {
+      await session.afterChange();
+      if ((await ifGiven(step.isDone!())) === false) throw outcome;
+      outcome = undefined;
+    } else if (problem.code === 'unreachable' && attempt.mayPause) {
+      await attempt.pause(problem);
+      outcome = await orRefusal(takeAgain(step));
+    } else {
+      throw outcome;
+    }
+  }
+  attempt.mayHaveEffect = true;
+  return outcome;
+}
+
+async function takeAgain<Result>(step: Step<Result>): Promise<Result | undefined> {
+  if (await step.isDone?.()) return undefined;
+  await step.check?.().catch((error: unknown) => {
+    if (!(error instanceof ProblemError)) throw error;
+    throw new ProblemError(
+      'stale-preview',
+      'The first attempt may have taken effect, but something else has changed since. Nothing more has been done.',
+      'Look at the present state before you make the change anew.',
+    );
+  });
+  return await step.run();
+}
+
+/** A step of a change that has several. `what` completes "Done:". */
+export interface NamedStep extends Step {
+  readonly what: string;
+}
+
+/** The cluster has no transaction across steps, so a failure says how far they have come. */
+export async function takeSteps(
+  session: UserSession,
+  attempt: Attempt,
+  steps: readonly NamedStep[],
+): Promise<void> {
+  for (const [index, step] of steps.entries()) {
+    const error = await orRefusal(takeStep(session, attempt, step));
+    if (!(error instanceof KafkaError)) continue;
+    if (steps.length === 1) throw error;
+    const { code, message, advice } = problemOf(error);
+    const named = (label: string, some: readonly NamedStep[]): string[] =>
+      some.length === 0 ? [] : [`${label}: ${some.map(({ what }) => what).join(' and ')}.`];
+    const sentences = [
+      message,
+      ...named('Done', steps.slice(0, index)),
+      // Only a denial is sure to have changed nothing: the cluster takes each ACL alone.
+      ...named(code === 'denied' ? 'Refused' : 'Failed, and perhaps done in part', [step]),
+      ...named('Not begun', steps.slice(index + 1)),
+    ];
+    const again = 'A new preview shows what is still missing.';
+    throw new ProblemError(code, sentences.join(' '), advice === null ? again : `${advice} ${again}`);
+  }
+}
