@@ -16,6 +16,7 @@ export const WIDE = [
       'interop/kafka-comparison',
       'differential',
       'config-tools',
+      'apply',
       'command-line',
       'authorization',
       'quorum-with-apache-kafka',

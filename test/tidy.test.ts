@@ -36,7 +36,7 @@ const RANKS: readonly (readonly string[])[] = [
   ['broker/backup'],
   ['broker/server'],
   ['programs/nodes'],
-  ['programs/restore', 'programs/console', 'programs/support'],
+  ['programs/restore', 'programs/console', 'programs/support', 'programs/apply'],
   ['programs/registry', 'programs/erasure'],
   ['programs/local-cluster'],
   ['programs/tools', 'cluster'],

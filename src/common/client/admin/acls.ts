@@ -3,12 +3,14 @@ import { CREATE_ACLS } from '../../protocol/messages/30-create-acls.ts';
 import { DELETE_ACLS } from '../../protocol/messages/31-delete-acls.ts';
 import {
   type Acl,
+  aclKey,
   AclOperationCode,
   AclPermission,
   AclResourceType,
   PatternType,
 } from '../../security/acl/acl.ts';
 import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
+import { type Refusals, refusalsOf, throwFirst } from './refusals.ts';
 
 /** Selects ACLs. `null` and the code ANY match all values. */
 export interface AclFilter {
@@ -40,13 +42,22 @@ export async function listAcls(client: ClusterClient, filter: AclFilter = ANY_AC
 }
 
 export async function createAcls(client: ClusterClient, acls: readonly Acl[]): Promise<void> {
+  throwFirst(await tryCreateAcls(client, acls));
+}
+
+/** As {@link createAcls}, but returns the errors by {@link aclKey}. */
+export async function tryCreateAcls(client: ClusterClient, acls: readonly Acl[]): Promise<Refusals> {
   const { results } = await client.ask(
     'create ACLs',
     CREATE_ACLS,
     { creations: acls.map(({ patternType, ...acl }) => ({ ...acl, resourcePatternType: patternType })) },
     () => undefined,
   );
-  for (const { errorCode, errorMessage } of results) failOn('create the ACL', { errorCode, errorMessage });
+  return refusalsOf(
+    results,
+    (_, index) => aclKey(acls[index]!),
+    () => 'create the ACL',
+  );
 }
 
 /** Deletes the ACLs that match any of the filters, and returns them. */

@@ -18,6 +18,7 @@ import {
 import { LIST_CONFIG_RESOURCES } from '../../protocol/messages/74-list-config-resources.ts';
 import type { Infer } from '../../protocol/schema.ts';
 import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
+import { type Refusals, refusalsOf, throwFirst } from './refusals.ts';
 
 /** The resource types of DescribeConfigs. */
 export const ConfigType = { topic: 2, broker: 4, brokerLogger: 8, clientMetrics: 16, group: 32 } as const;
@@ -258,12 +259,17 @@ async function alterOne(
   );
 }
 
-async function alterResources(
+async function alterResources(...args: Parameters<typeof tryAlterResources>): Promise<void> {
+  throwFirst(await tryAlterResources(...args));
+}
+
+/** Changes keys of many resources in one request, and returns the errors by the resources' names. */
+export async function tryAlterResources(
   client: ClusterClient,
   resources: readonly (ConfigResource & { readonly changes: ReadonlyMap<string, string | null> })[],
   from?: HostAndPort,
   validateOnly = false,
-): Promise<void> {
+): Promise<Refusals> {
   const { responses } = await client.askAt(
     from,
     'change configurations',
@@ -282,7 +288,9 @@ async function alterResources(
     },
     () => undefined,
   );
-  for (const { resourceName, errorCode, errorMessage } of responses) {
-    failOn(`change the configuration of ${resourceName}`, { errorCode, errorMessage });
-  }
+  return refusalsOf(
+    responses,
+    ({ resourceName }) => resourceName,
+    name => `change the configuration of ${name}`,
+  );
 }

@@ -19,14 +19,14 @@ const ASKED_MAX = 32;
  * change when it is committed, and brokers learn of it a little later: without this wait the next command of a script
  * could be told that a new topic does not exist.
  *
- * Brokers that cannot be asked are skipped. Never rejects with `KafkaError`.
+ * `extraMs` extends the wait for large changes. Brokers that cannot be asked are skipped. Never rejects with `KafkaError`.
  */
-export async function awaitPropagation(client: ClusterClient): Promise<void> {
+export async function awaitPropagation(client: ClusterClient, extraMs = 0): Promise<void> {
   if (!client.hasChangedMetadata || client.asksControllers) return;
   client.hasChangedMetadata = false;
   const wait = { isOver: false };
   try {
-    await within(client.runtime.timers, PATIENCE_MS, unlessRefused(awaitBrokers(client, wait)));
+    await within(client.runtime.timers, PATIENCE_MS + extraMs, unlessRefused(awaitBrokers(client, wait)));
   } finally {
     wait.isOver = true;
   }

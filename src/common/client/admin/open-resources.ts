@@ -9,16 +9,26 @@ export type OpenKeyValue = 'true' | 'false' | 'hidden' | 'unknown';
 
 /** Asks a broker whether resources without an ACL are open to all. That needs DescribeConfigs on the cluster. */
 export async function readOpenKey(client: ClusterClient): Promise<OpenKeyValue> {
+  const value = await readBrokerValue(client, OPEN_KEY);
+  if (value === undefined) return 'unknown';
+  if (value === null) return 'hidden';
+  return value.trim().toLowerCase() === 'true' ? 'true' : 'false';
+}
+
+/** Asks a broker for one key. The result is '' without a value, `null` if it is hidden, and `undefined` after a refusal. */
+export async function readBrokerValue(
+  client: ClusterClient,
+  key: string,
+): Promise<string | null | undefined> {
   try {
     const [first] = await client.brokers();
-    if (first === undefined) return 'unknown';
+    if (first === undefined) return undefined;
     const [name, from] = [String(first[0]), first[1]];
-    const described = await describeConfigs(client, ConfigType.broker, [name], { from, keys: [OPEN_KEY] });
-    const entry = described.get(name)?.find(each => each.name === OPEN_KEY);
-    if (entry?.value === null) return 'hidden';
-    return entry?.value.trim().toLowerCase() === 'true' ? 'true' : 'false';
+    const described = await describeConfigs(client, ConfigType.broker, [name], { from, keys: [key] });
+    const entry = described.get(name)?.find(each => each.name === key);
+    return entry === undefined ? '' : entry.value;
   } catch (error) {
-    if (error instanceof KafkaError) return 'unknown';
+    if (error instanceof KafkaError) return undefined;
     throw error;
   }
 }

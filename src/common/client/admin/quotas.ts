@@ -1,6 +1,7 @@
 import { DESCRIBE_CLIENT_QUOTAS } from '../../protocol/messages/48-describe-client-quotas.ts';
 import { ALTER_CLIENT_QUOTAS } from '../../protocol/messages/49-alter-client-quotas.ts';
-import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
+import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
+import { type Refusals, refusalsOf, throwFirst } from './refusals.ts';
 
 /** Entity names by entity type: `user`, `client-id` or `ip`. `null` names the default entity of a type. */
 export type QuotaEntity = ReadonlyMap<string, string | null>;
@@ -44,7 +45,7 @@ export async function describeQuotas(
     topLevel,
   );
   return (entries ?? []).map(({ entity, values }) => ({
-    entity: new Map(entity.map(({ entityType, entityName }) => [entityType, entityName])),
+    entity: entityOf(entity),
     values: new Map(values.map(({ key, value }) => [key, value])),
   }));
 }
@@ -55,19 +56,39 @@ export async function alterQuotas(
   entity: QuotaEntity,
   changes: ReadonlyMap<string, number | null>,
 ): Promise<void> {
+  throwFirst(await tryAlterQuotas(client, [{ entity, changes }]));
+}
+
+/** As {@link alterQuotas} for many entities in one request. Returns the errors by {@link entityKey}. */
+export async function tryAlterQuotas(
+  client: ClusterClient,
+  quotas: readonly { readonly entity: QuotaEntity; readonly changes: ReadonlyMap<string, number | null> }[],
+  { validateOnly = false } = {},
+): Promise<Refusals> {
   const { entries } = await client.ask(
     'change quotas',
     ALTER_CLIENT_QUOTAS,
     {
-      entries: [
-        {
-          entity: Array.from(entity, ([entityType, entityName]) => ({ entityType, entityName })),
-          ops: Array.from(changes, ([key, value]) => ({ key, value: value ?? 0, remove: value === null })),
-        },
-      ],
-      validateOnly: false,
+      entries: quotas.map(({ entity, changes }) => ({
+        entity: Array.from(entity, ([entityType, entityName]) => ({ entityType, entityName })),
+        ops: Array.from(changes, ([key, value]) => ({ key, value: value ?? 0, remove: value === null })),
+      })),
+      validateOnly,
     },
     () => undefined,
   );
-  for (const { errorCode, errorMessage } of entries) failOn('change the quotas', { errorCode, errorMessage });
+  return refusalsOf(
+    entries,
+    ({ entity }) => entityKey(entityOf(entity)),
+    () => 'change the quotas',
+  );
+}
+
+/** A unique key for an entity, whatever the order of its types. */
+export function entityKey(entity: QuotaEntity): string {
+  return JSON.stringify([...entity].sort());
+}
+
+function entityOf(parts: readonly { entityType: string; entityName: string | null }[]): QuotaEntity {
+  return new Map(parts.map(({ entityType, entityName }) => [entityType, entityName]));
 }

@@ -13,6 +13,7 @@ import type { Infer, Input } from '../../protocol/schema.ts';
 import { type ClusterClient, failOn, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
 import type { TopicPartition } from '../cluster/topic-partition.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
+import { type Refusals, refusalsOf, throwFirst } from './refusals.ts';
 
 /** One partition of a {@link TopicState}. The leader and the lists are broker ids. */
 export interface TopicPartitionState {
@@ -171,11 +172,16 @@ function topicOfMetadata(topic: Infer<typeof MetadataResponse>['topics'][number]
 }
 
 /** Creates topics. `validateOnly` only checks the request. Rejects with the first error. */
-export async function createTopics(
+export async function createTopics(...args: Parameters<typeof tryCreateTopics>): Promise<void> {
+  throwFirst(await tryCreateTopics(...args));
+}
+
+/** As {@link createTopics}, but returns the errors by topic. */
+export async function tryCreateTopics(
   client: ClusterClient,
   topics: readonly NewTopic[],
   { validateOnly = false } = {},
-): Promise<void> {
+): Promise<Refusals> {
   const answer = await client.ask(
     'create topics',
     CREATE_TOPICS,
@@ -195,13 +201,16 @@ export async function createTopics(
     },
     () => undefined,
   );
-  for (const { name, errorCode, errorMessage } of answer.topics) {
-    failOn(`create topic ${name}`, { errorCode, errorMessage });
-  }
+  return refusalsOf(answer.topics, nameOf, name => `create topic ${name}`);
 }
 
 /** Adds partitions until each topic has `count`. `assignment` lists the replicas of the new partitions. */
-export async function createPartitions(
+export async function createPartitions(...args: Parameters<typeof tryCreatePartitions>): Promise<void> {
+  throwFirst(await tryCreatePartitions(...args));
+}
+
+/** As {@link createPartitions}, but returns the errors by topic. */
+export async function tryCreatePartitions(
   client: ClusterClient,
   topics: readonly {
     readonly name: string;
@@ -209,7 +218,7 @@ export async function createPartitions(
     readonly assignment?: readonly (readonly number[])[] | undefined;
   }[],
   { validateOnly = false } = {},
-): Promise<void> {
+): Promise<Refusals> {
   const answer = await client.ask(
     'create partitions',
     CREATE_PARTITIONS,
@@ -224,9 +233,21 @@ export async function createPartitions(
     },
     () => undefined,
   );
-  for (const { name, errorCode, errorMessage } of answer.results) {
-    failOn(`give topic ${name} more partitions`, { errorCode, errorMessage });
-  }
+  return refusalsOf(answer.results, nameOf, name => `give topic ${name} more partitions`);
+}
+
+/** As {@link createPartitions} for one topic, but resolves to false if the topic has `count` partitions already. */
+export async function growTopic(
+  client: ClusterClient,
+  name: string,
+  count: number,
+  { validateOnly = false } = {},
+): Promise<boolean> {
+  const refusal = (await tryCreatePartitions(client, [{ name, count }], { validateOnly })).get(name);
+  if (refusal === undefined) return true;
+  const { topics } = await client.metadata(`describe topic ${name}`, [name]);
+  if (topics[0]?.partitions.length === count) return false;
+  throw refusal;
 }
 
 export async function deleteTopics(client: ClusterClient, names: readonly string[]): Promise<void> {
@@ -247,19 +268,35 @@ export async function deleteTopics(client: ClusterClient, names: readonly string
 /** Deletes the topic with the given id, and never a later topic of the same name. */
 export async function deleteTopicById(
   client: ClusterClient,
-  { name, id }: Pick<TopicState, 'name' | 'id'>,
+  topic: Pick<TopicState, 'name' | 'id'>,
 ): Promise<void> {
-  const what = `delete topic ${name}`;
+  throwFirst(await tryDeleteTopicsById(client, [topic]));
+}
+
+/** As {@link deleteTopicById} for many topics in one request. Returns the errors by topic name. */
+export async function tryDeleteTopicsById(
+  client: ClusterClient,
+  topics: readonly Pick<TopicState, 'name' | 'id'>[],
+): Promise<Refusals> {
+  const names = new Map(topics.map(({ id, name }) => [id, name]));
   const { responses } = await client.ask(
-    what,
+    topics.length === 1 ? `delete topic ${topics[0]!.name}` : 'delete topics',
     DELETE_TOPICS,
     version => {
       if (version < 6) throw new KafkaError(Errors.UNSUPPORTED_VERSION, 'the broker knows no topic ids');
-      return { topics: [{ name: null, topicId: id }], timeoutMs: REQUEST_TIMEOUT_MS };
+      return { topics: topics.map(({ id }) => ({ name: null, topicId: id })), timeoutMs: REQUEST_TIMEOUT_MS };
     },
     () => undefined,
   );
-  for (const response of responses) failOn(what, response);
+  return refusalsOf(
+    responses,
+    ({ topicId, name }) => names.get(topicId) ?? name ?? topicId,
+    name => `delete topic ${name}`,
+  );
+}
+
+function nameOf({ name }: { readonly name: string }): string {
+  return name;
 }
 
 function byName(a: { readonly name: string }, b: { readonly name: string }): number {

@@ -91,6 +91,7 @@ export class ClusterClient {
   readonly runtime: Runtime;
   /** The addresses belong to controllers, which serve fewer APIs than brokers. */
   readonly asksControllers: boolean;
+  readonly security: ConnectionSecurity;
   /** The longest time for which a request is retried. */
   readonly retryTimeoutMs: number;
   /** The user of the login, if that has a password. */
@@ -128,6 +129,7 @@ export class ClusterClient {
     } = {},
   ) {
     this.runtime = runtime;
+    this.security = { tls, sasl };
     this.asksControllers = asksControllers;
     this.retryTimeoutMs = retryTimeoutMs;
     this.keepsWaiting = keepsWaiting;

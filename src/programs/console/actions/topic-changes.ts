@@ -17,6 +17,7 @@ import { demandOf } from '../../../common/config/topic/topic-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import { emptyTopic, planEmptying } from '../../diagnosis/emptying.ts';
+import { inheritedValue, REMOVING_KEYS } from '../../diagnosis/record-loss.ts';
 import type { Done, NewTopic } from '../api.ts';
 import { partitionsOf } from '../views/inventory.ts';
 import { readersOf } from '../views/groups.ts';
@@ -28,7 +29,7 @@ import type { ChangeOf } from '../requests.ts';
 import type { UserSession } from '../user-session.ts';
 import type { Attempt } from './attempt.ts';
 import { checkUnchanged, type Plan } from './plan.ts';
-import { inheritedValue, REMOVING_KEYS, retentionWarnings } from './retention-warnings.ts';
+import { retentionWarnings } from './retention-warnings.ts';
 import { type NamedStep, takeStep, takeSteps } from './step.ts';
 
 /** There is no `m`, which one user takes for minutes and another for months. */

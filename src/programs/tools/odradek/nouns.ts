@@ -214,6 +214,30 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map([
     },
   ],
   [
+    'apply',
+    {
+      usage: 'apply <paths..>',
+      summary: 'give the cluster the topics, users, ACLs and quotas that files describe',
+      load: async () => (await import('./apply/apply-commands.ts')).applyCommand,
+    },
+  ],
+  [
+    'diff',
+    {
+      usage: 'diff <paths..>',
+      summary: 'show how the cluster differs from files; exits with 2 if it does',
+      load: async () => (await import('./apply/apply-commands.ts')).diffCommand,
+    },
+  ],
+  [
+    'export',
+    {
+      usage: 'export',
+      summary: "print the cluster's topics, users, ACLs and quotas as a file for 'odradek apply'",
+      load: async () => (await import('./apply/apply-commands.ts')).exportCommand,
+    },
+  ],
+  [
     'console',
     {
       usage: 'console',

@@ -9,12 +9,8 @@ import {
   PatternType,
   WILDCARD,
 } from '../../../../common/security/acl/acl.ts';
-import {
-  operationName,
-  operationNamed,
-  operationNames,
-  OPERATIONS_OF,
-} from '../../../../common/client/admin/acl-names.ts';
+import { operationName, operationNamed, operationNames } from '../../../../common/client/admin/acl-names.ts';
+import { problemOfAcl } from '../../../../common/client/admin/acl-problem.ts';
 import {
   ANY_ACL,
   type AclFilter,
@@ -165,13 +161,6 @@ function rule(verb: 'allow' | 'deny'): Command {
       checkPrincipal('principal', args.principal);
       const resource = neededResource(args);
       const operations = args.operations.map(each => operationOf(each));
-      const possible = OPERATIONS_OF.get(resource.resourceType)!;
-      const wrong = operations.find(each => each !== AclOperationCode.ALL && !possible.includes(each));
-      if (wrong !== undefined) {
-        const type = nameIn(AclResourceType, resource.resourceType).toLowerCase();
-        const names = possible.map(operationName).join(', ');
-        throw new ToolError(`there is no ${operationName(wrong)} on a ${type}: only ${names} and All`);
-      }
       if (args.host !== WILDCARD && !args.host.includes('/')) checkedAddress(args.host);
       const acls = operations.map(operation => ({
         ...resource,
@@ -181,6 +170,8 @@ function rule(verb: 'allow' | 'deny'): Command {
         operation,
         permissionType: verb === 'allow' ? AclPermission.ALLOW : AclPermission.DENY,
       }));
+      const problem = acls.map(problemOfAcl).find(each => each !== undefined);
+      if (problem !== undefined) throw new ToolError(problem);
       await withCluster(context, args, async client => {
         const warning = await firstAclWarning(client, acls[0]!);
         if (warning !== undefined) context.complain(warning);

@@ -4,14 +4,15 @@ import { MIRROR_STATE_KEY } from '../../../../common/config/dynamic/dynamic-brok
 import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
 import { alterConfigs, ConfigType, describeConfigs, isSet } from '../../../../common/client/admin/configs.ts';
 import {
-  createPartitions,
   createTopics,
   deleteTopics,
   describeTopics,
+  growTopic,
   type TopicPartitionState,
 } from '../../../../common/client/admin/topics.ts';
 import { describeTopicTier } from '../../../../common/client/admin/tier.ts';
 import { copyText } from '../../../diagnosis/copies.ts';
+import { counted } from '../../../diagnosis/counted.ts';
 import { emptyTopic, planEmptying } from '../../../diagnosis/emptying.ts';
 import { waitingOffsets } from '../../../diagnosis/waiting-offsets.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
@@ -111,25 +112,39 @@ const create = command({
     partitions: { alias: 'p', type: 'number', describe: "Default: the cluster's num.partitions" },
     replicas: { alias: 'r', type: 'number', describe: "Default: the cluster's default.replication.factor" },
     config: { ...CONFIG_OPTION, alias: 'c' },
-    'if-not-exists': { type: 'boolean', default: false, describe: 'Skip topics that already exist' },
+    'if-not-exists': {
+      type: 'boolean',
+      default: false,
+      describe: 'Leave existing topics as they are, and say how they differ',
+    },
   },
   async run(context, args) {
     const { partitions, replicas: replicationFactor } = args;
     checkCount('--partitions', partitions);
     checkCount('--replicas', replicationFactor);
     const configs = keyValues('--config', args.config);
-    await withCluster(context, args, client =>
-      changeAll(context, args.topics, async (name, own) => {
+    await withCluster(context, args, async client => {
+      const existing = new Set<string>();
+      await changeAll(context, args.topics, async (name, own) => {
         try {
           await createTopics(client, [{ name, partitions, replicationFactor, configs }]);
           own.print(`Created ${name}`);
         } catch (error) {
           const isThere = error instanceof KafkaError && error.code === Errors.TOPIC_ALREADY_EXISTS;
           if (!isThere || !args.ifNotExists) throw error;
+          existing.add(name);
           own.print(`${name} is there already`);
         }
-      }),
-    );
+      });
+      if (existing.size === 0) return;
+      const { compareTopics } = await import('../../../apply/compare-topics.ts');
+      for (const difference of await compareTopics(client, existing, {
+        partitions,
+        replicationFactor,
+        configs,
+      }))
+        context.complain(`Warning: ${difference}`);
+    });
     return 0;
   },
 });
@@ -178,9 +193,14 @@ const alter = command({
     }
     await withCluster(context, args, async client => {
       await changeAll(context, args.topics, async (name, own) => {
+        // A refused number of partitions must not leave the configuration changed.
+        const grows =
+          partitions !== undefined && (await growTopic(client, name, partitions, { validateOnly: true }));
         if (changes.size > 0) await alterConfigs(client, ConfigType.topic, name, changes);
-        if (partitions !== undefined) await createPartitions(client, [{ name, count: partitions }]);
-        if (changes.size > 0 || partitions !== undefined) own.print(`Changed ${name}`);
+        if (grows) await growTopic(client, name, partitions);
+        if (changes.size > 0 || grows) own.print(`Changed ${name}`);
+        else if (partitions !== undefined)
+          own.print(`${name} has ${counted(partitions, 'partition')} already`);
       });
       if (replicas === undefined) return;
       const { alterReplicas } = await import('./alter-replicas.ts');
