@@ -34,7 +34,7 @@ function rulesOf(valueAt: (key: string) => string | undefined) {
 }
 
 /** The value of a key without the topic's own value; `undefined` if the broker does not tell it. */
-export export function inheritedValue(topic: string, entry: ConfigEntry): string | undefined {
+export function inheritedValue(topic: string, entry: ConfigEntry): string | undefined {
   if (!isOwn(ConfigType.topic, topic, entry)) return entry.value ?? undefined;
   const next = entry.synonyms.find(({ source, value }) => source !== entry.configSource && value !== null);
   if (next === undefined) return OWN_DEFAULTS[entry.name];

@@ -1,36 +1,30 @@
-import { ConfigType, describeConfigs } from '../../common/client/admin/configs.ts';
+import { readSuperUsers } from '../../common/client/admin/broker-keys.ts';
 import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
-import { principalsIn } from '../../common/config/keys/validators.ts';
-import { ifGiven } from './refusals.ts';
 
-/**
- * Says, for each of `names` that is vital, what its deletion or a new password would break. The brokers hide their own
- * login, but it is usually that of a super user.
- */
+/** Says, for each of `names` that is vital, whom its deletion or a new password would lock out. */
 export async function vitalUsers(
   client: ClusterClient,
   names: readonly string[],
 ): Promise<Map<string, string>> {
-  const superUsers = (await ifGiven(superUsersOf(client))) ?? [];
-  const vital = new Map<string, string>();
-  for (const name of names) {
-    if (name === client.user)
-      vital.set(name, `You are logged in as ${name}, and this login will stop working.`);
-    else if (superUsers.includes(`User:${name}`))
-      vital.set(
-        name,
-        `${name} is a super user. If the brokers log in to each other as ${name}, replication stops.`,
-      );
-  }
+  const vital = await superUsersAmong(client, names);
+  const own = client.security.sasl?.user;
+  if (own !== undefined && names.includes(own))
+    vital.set(own, `You are logged in as ${own}, and this login will stop working.`);
   return vital;
 }
 
-async function superUsersOf(client: ClusterClient): Promise<string[]> {
-  const [id, from] = [...(await client.brokers())][0] ?? [];
-  if (id === undefined) return [];
-  const configs = await describeConfigs(client, ConfigType.broker, [`${id}`], {
-    from,
-    keys: ['super.users'],
-  });
-  return principalsIn(configs.get(`${id}`)?.[0]?.value ?? '');
+/** A warning for each of `names` that is a super user. Brokers hide their own login, but it usually is such a user. */
+export async function superUsersAmong(
+  client: ClusterClient,
+  names: readonly string[],
+): Promise<Map<string, string>> {
+  const superUsers = names.length === 0 ? undefined : await readSuperUsers(client);
+  return new Map(
+    names
+      .filter(name => superUsers?.has(`User:${name}`))
+      .map(name => [
+        name,
+        `${name} is a super user. If the brokers log in to each other as ${name}, replication stops.`,
+      ]),
+  );
 }

@@ -227,13 +227,9 @@ test('without logins, preview and settings warn, and the commands of a preview d
       producerByteRate: 9_000,
     });
     const { command } = await api.call('POST /api/preview', second);
-    const [creation, ...others] = command.split('\n').reverse();
-    expect(creation).toMatch(/^odradek user create second --generate -b /);
-    const script = ['odradek() { node bin/odradek.mjs "$@"; }', ...others].join('\n');
+    const script = `odradek() { node bin/odradek.mjs "$@"; }\n${command}`;
     await runCommand('sh', ['-ec', script], { cwd: projectRoot });
-    expect((await api.call('POST /api/preview', second)).changes).toMatchObject([
-      { subject: 'Password for SCRAM-SHA-512' },
-    ]);
+    expect((await api.call('POST /api/preview', second)).changes).toEqual([]);
   } finally {
     await open.close();
   }

@@ -1,8 +1,8 @@
 import { brokerKeyFallbacks } from '../../config/keys/broker-keys.ts';
 import { TOPIC_KEYS } from '../../config/keys/topic-keys.ts';
-import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
-import { type ConfigEntry, ConfigType, DEFAULT_SOURCE, describeConfigs } from './configs.ts';
+import { readBrokerKeys } from './broker-keys.ts';
+import { type ConfigEntry, DEFAULT_SOURCE } from './configs.ts';
 
 type Synonym = ConfigEntry['synonyms'][number];
 
@@ -26,37 +26,21 @@ export async function withDefaults(
   );
 }
 
-/** The value is in the unit of the topic's key. */
-async function defaultOf(client: ClusterClient, name: string): Promise<Synonym | undefined> {
+/** The default of a topic's key, in the unit of that key; `undefined` if the brokers do not tell it. */
+export async function defaultOf(client: ClusterClient, name: string): Promise<Synonym | undefined> {
   const definition = TOPIC_KEYS.get(name);
   if (definition?.inherits === undefined)
     return definition && { name, value: definition.defaultText ?? null, source: DEFAULT_SOURCE };
   const fallbacks = brokerKeyFallbacks(definition.inherits.name);
-  const described = await brokerEntries(
+  const described = await readBrokerKeys(
     client,
     fallbacks.map(({ key }) => key),
   );
   for (const { key, factor } of fallbacks) {
-    const { value, configSource: source } = described.find(each => each.name === key) ?? {};
+    const { value, configSource: source } = described?.find(each => each.name === key) ?? {};
     if (value == null || source === undefined) continue;
     const scaled = factor === 1 ? value : String(Math.max(-1, Number(value) * factor));
     return { name, value: scaled, source };
   }
   return undefined;
-}
-
-/** Asks one broker, and resolves to nothing if it refuses. */
-async function brokerEntries(
-  client: ClusterClient,
-  keys: readonly string[],
-): Promise<readonly ConfigEntry[]> {
-  try {
-    const [first] = await client.brokers();
-    if (first === undefined) return [];
-    const [name, from] = [String(first[0]), first[1]];
-    return (await describeConfigs(client, ConfigType.broker, [name], { from, keys })).get(name) ?? [];
-  } catch (error) {
-    if (error instanceof KafkaError) return [];
-    throw error;
-  }
 }

@@ -94,8 +94,6 @@ export class ClusterClient {
   readonly security: ConnectionSecurity;
   /** The longest time for which a request is retried. */
   readonly retryTimeoutMs: number;
-  /** The user of the login, if that has a password. */
-  readonly user: string | undefined;
   /** True from the response to a metadata change until `awaitPropagation` is called. */
   hasChangedMetadata = false;
   private readonly client: NetworkClient;
@@ -104,7 +102,6 @@ export class ClusterClient {
   /** The known addresses. The address that answered last comes first. */
   private addresses: HostAndPort[];
   private readonly keepsWaiting: (error: KafkaError) => boolean;
-  private readonly isRefusalFinal: boolean;
   private beforeFirstChange: (() => void) | undefined;
   private hasAnswered = false;
   private closed = false;
@@ -134,8 +131,6 @@ export class ClusterClient {
     this.retryTimeoutMs = retryTimeoutMs;
     this.keepsWaiting = keepsWaiting;
     this.beforeFirstChange = beforeFirstChange;
-    this.user = sasl?.user;
-    this.isRefusalFinal = sasl?.isRefusalFinal === true;
     this.addresses = [...bootstrap];
     const options = {
       clientId: CLIENT_ID,
@@ -239,7 +234,7 @@ export class ClusterClient {
       if (!(error instanceof KafkaError)) throw error;
       if (!(error instanceof ConnectionError))
         throw new KafkaError(error.code, `cannot ${what}: ${error.message}`);
-      throw this.isRefusalFinal && error.failure === 'login-refused'
+      throw this.security.sasl?.isRefusalFinal && error.failure === 'login-refused'
         ? new LoginRefusedError(error, what)
         : ConnectionError.of(error.failure, error.address, error.reason, what);
     }

@@ -1,13 +1,8 @@
 import { canonicalAddress } from '../../../common/base/text/ip-address.ts';
 import { operationName, OPERATIONS_OF } from '../../../common/client/admin/acl-names.ts';
-import {
-  OPEN_KEY,
-  type OpenKeyValue,
-  readBrokerValue,
-  readOpenKey,
-} from '../../../common/client/admin/open-resources.ts';
+import { OPEN_KEY, type OpenKeyValue, readOpenKey } from '../../../common/client/admin/open-resources.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
-import { principalsIn } from '../../../common/config/keys/validators.ts';
+import { readSuperUsers } from '../../../common/client/admin/broker-keys.ts';
 import {
   type Acl,
   aclKey,
@@ -22,6 +17,7 @@ import {
 import type { AclClient } from '../../../common/security/acl/acl-index.ts';
 import { covers, type ResourcePattern } from '../../../common/security/acl/acl-patterns.ts';
 import { isAllowing, StandardAuthorizer } from '../../../common/security/acl/standard-authorizer.ts';
+import { vitalUsers } from '../../diagnosis/vital-users.ts';
 import { allows, type ClusterState } from '../cluster-state.ts';
 import type { DesiredState } from '../desired-state.ts';
 import type { Change, ChangeOf, Plan } from './change.ts';
@@ -63,12 +59,17 @@ export async function markLockouts(
     ...plan.changesOf('delete-user'),
   ];
   if (aclChanges.length + logins.length === 0) return;
-  const [open, superUsers] = await Promise.all([readOpenKey(client), readSuperUsers(client)]);
+  const [open, superUsers, vital] = await Promise.all([
+    readOpenKey(client),
+    readSuperUsers(client),
+    vitalUsers(
+      client,
+      logins.map(({ operation }) => operation.name),
+    ),
+  ]);
   for (const change of logins) {
-    const { name } = change.operation;
-    if (name === client.security.sasl?.user) addRisk(change, 'This command is logged in as this user.');
-    else if (superUsers?.has(`User:${name}`))
-      addRisk(change, 'This is a super user, with which nodes may log in.');
+    const reason = vital.get(change.operation.name);
+    if (reason !== undefined) addRisk(change, reason);
   }
   if (aclChanges.length === 0) return;
   const before = state.acls as readonly Acl[];
@@ -108,11 +109,6 @@ function replacesPassword({ details }: ChangeOf<'set-password'>): boolean {
 
 function addRisk({ risks }: Pick<Change, 'risks'>, message: string): void {
   if (risks.length === 0) risks.push({ kind: 'lockout', message });
-}
-
-async function readSuperUsers(client: ClusterClient): Promise<ReadonlySet<string> | undefined> {
-  const value = await readBrokerValue(client, 'super.users');
-  return typeof value === 'string' ? new Set(principalsIn(value)) : undefined;
 }
 
 interface AclTransition {

@@ -1,6 +1,6 @@
 import { durationText } from '../../../common/base/text/time-text.ts';
 import { ConfigType, isOwn } from '../../../common/client/admin/configs.ts';
-import { readBrokerValue } from '../../../common/client/admin/open-resources.ts';
+import { defaultOf } from '../../../common/client/admin/topic-defaults.ts';
 import { type ClusterClient, RefusedError } from '../../../common/client/cluster/cluster-client.ts';
 import {
   EARLIEST,
@@ -9,7 +9,6 @@ import {
   REPORT_WAIT_MS,
 } from '../../../common/client/cluster/list-offsets.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
-import { brokerKeyFallbacks } from '../../../common/config/keys/broker-keys.ts';
 import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
 import { parseStoredValue } from '../../../common/config/values/stored-value.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
@@ -194,11 +193,8 @@ async function readDefaults(
     }
   }
   if (!resetsRetention || defaults.has(RETENTION_KEY)) return defaults;
-  const fallbacks = brokerKeyFallbacks('log.retention.ms');
-  const values = await Promise.all(fallbacks.map(({ key }) => readBrokerValue(client, key)));
-  const first = values.findIndex(value => value !== null && value !== '');
-  if (values[first] !== undefined)
-    defaults.set(RETENTION_KEY, String(Number(values[first]) * fallbacks[first]!.factor));
+  const value = (await defaultOf(client, RETENTION_KEY))?.value;
+  if (value != null) defaults.set(RETENTION_KEY, value);
   return defaults;
 }
 

@@ -1,10 +1,9 @@
 import { selectsAcl } from '../../../broker/mirror/shared/selection.ts';
 import { operationName } from '../../../common/client/admin/acl-names.ts';
 import { deleteAcls, listAcls } from '../../../common/client/admin/acls.ts';
-import { describeBrokerConfig } from '../../../common/client/admin/broker-config.ts';
+import { readSuperUsers } from '../../../common/client/admin/broker-keys.ts';
 import { describeMirrors } from '../../../common/client/admin/mirrors.ts';
 import { OPEN_KEY, readOpenKey } from '../../../common/client/admin/open-resources.ts';
-import { principalsIn } from '../../../common/config/keys/validators.ts';
 import {
   type Acl,
   AclOperationCode,
@@ -23,7 +22,6 @@ import { counted, ifGiven, ProblemError } from '../problem.ts';
 import type { ChangeOf } from '../requests.ts';
 import type { UserSession } from '../user-session.ts';
 import { aclRow } from '../views/access.ts';
-import { clusterOf } from '../views/inventory.ts';
 import { checkUnchanged, type Plan, type PlanPart, planOfParts } from './plan.ts';
 import { RESOURCE_OPTIONS, resourcesText, resourceText } from './service-acls.ts';
 
@@ -111,8 +109,8 @@ async function lockOutWarning(
   if (principal === undefined)
     return administers && "If the console's login is this principal, you may be unable to undo this.";
   if (own.length === 0) return false;
-  const superUsers = await superUsersOf(session);
-  if (superUsers?.includes(principal)) return false;
+  const superUsers = await readSuperUsers(session.client);
+  if (superUsers?.has(principal)) return false;
   const authorizer = new StandardAuthorizer({ superUsers: new Set(), allowEveryoneIfNoAclFound: isOpen });
   for (const acl of left) authorizer.acls.set(aclKey(acl), acl);
   // The console does not know the address that the brokers see, so only the ACLs for every host count.
@@ -120,15 +118,6 @@ async function lockOutWarning(
   if (!administers || isAllowing(rule)) return `These ACLs apply to your own login, ${principal}.`;
   const unless = superUsers === undefined ? ', unless you are a super user' : '';
   return `This locks you out${unless}: ${principal} loses Alter on the cluster, and cannot undo this.`;
-}
-
-/** `undefined` if the brokers do not tell them. */
-async function superUsersOf(session: UserSession): Promise<string[] | undefined> {
-  const broker = (await clusterOf(session)).brokers.find(({ fenced }) => !fenced);
-  const entries = broker && (await ifGiven(describeBrokerConfig(session.client, broker)));
-  const entry = entries?.find(({ name }) => name === 'super.users');
-  if (entry === undefined || entry.isSensitive) return undefined;
-  return principalsIn(entry.layers[0]?.value ?? '');
 }
 
 async function mirrorWarnings({ client }: UserSession, removed: readonly Acl[]): Promise<string[]> {

@@ -37,14 +37,14 @@ export async function planServiceRights(session: UserSession, rights: ServiceRig
         Array.from(quotas, ([key, rate]) => `${key}=${rate}`),
         { user },
       ),
-    ...(setsPassword ? passwordCommands(session, before.user, after) : []),
+    setsPassword && passwordCommand(session, before.user, after),
   ].filter(each => each !== false);
   return {
     summary:
       commands.length === 0
         ? `User ${user} has all of this already. Nothing will change.`
         : `${exists ? 'Changes' : 'Creates'} user ${user}, with ${counted(acls.missing.length, 'new ACL')} and ${counted(quotas.size, 'new quota')}.`,
-    warnings: [...(exists ? passwordWarnings(session, user, replacePassword) : []), ...acls.warnings],
+    warnings: [...(exists ? await passwordWarnings(session, user, replacePassword) : []), ...acls.warnings],
     changes: [
       ...(setsPassword ? passwordChanges(before.user, after) : []),
       ...acls.changes,
@@ -106,24 +106,16 @@ async function stateOf(client: ClusterClient, user: string, rates: ReadonlyMap<s
   };
 }
 
-function passwordWarnings(session: UserSession, user: string, isReplaced: boolean): string[] {
+async function passwordWarnings(session: UserSession, user: string, isReplaced: boolean): Promise<string[]> {
   return isReplaced
-    ? replacementWarnings(session, user)
+    ? await replacementWarnings(session, user)
     : [`User ${user} exists, and keeps its password. Everybody who knows that password gets these rights.`];
 }
 
-function passwordCommands({ suggest }: UserSession, before: User | undefined, after: User): string[] {
-  const { name } = after;
+function passwordCommand({ suggest }: UserSession, before: User | undefined, after: User): string {
   const added = after.mechanisms.find(each => !before?.mechanisms.includes(each))?.name;
-  if (added === undefined) return [suggest('odradek user password', [name], { generate: true })];
-  if (before === undefined) {
-    const mechanism = added === LOGIN_MECHANISM ? undefined : added;
-    return [suggest('odradek user create', [name], { mechanism, generate: true })];
-  }
-  // `odradek user` gives an existing user no further mechanism.
-  const entity = { alter: true, 'entity-type': 'users', 'entity-name': name } as const;
-  return [
-    suggest('odradek user password', [name], { 'password-env': 'PASSWORD' }),
-    `${suggest('kafka-configs.sh', [], entity)} --add-config "${added}=[password=\${PASSWORD:?}]"`,
-  ];
+  if (before !== undefined)
+    return suggest('odradek user password', [after.name], { mechanism: added, generate: true });
+  const mechanism = added === LOGIN_MECHANISM ? undefined : added;
+  return suggest('odradek user create', [after.name], { mechanism, generate: true });
 }

@@ -20,6 +20,7 @@ import { emptyTopic, planEmptying } from '../../diagnosis/emptying.ts';
 import { inheritedValue, REMOVING_KEYS } from '../../diagnosis/record-loss.ts';
 import type { Done, NewTopic } from '../api.ts';
 import { partitionsOf } from '../views/inventory.ts';
+import { groupsOf } from '../views/group-lag.ts';
 import { readersOf } from '../views/groups.ts';
 import { topicNamed, topicRows } from '../views/topics.ts';
 import { wrong } from '../input.ts';
@@ -75,16 +76,28 @@ export async function createTopic(session: UserSession, request: NewTopic, attem
   return { message: `Created topic ${topic}.`, command };
 }
 
+/** Names the groups that read a topic, followed by `effect`, and says if there may be more. */
+async function readerWarnings(session: UserSession, topic: string, effect = ''): Promise<string[]> {
+  const [readers = [], listed] = await Promise.all([
+    ifGiven(readersOf(session, topic)),
+    ifGiven(groupsOf(session)),
+  ]);
+  return [
+    ...(readers.length > 0
+      ? [`These groups read it: ${readers.map(({ id }) => id).join(', ')}.${effect}`]
+      : []),
+    ...(listed?.notes.length === 0
+      ? []
+      : ['Other groups may read it: not all coordinators have listed their groups.']),
+  ];
+}
+
 export async function planTopicDeletion(session: UserSession, name: string): Promise<Plan> {
   const topic = await topicNamed(session, name);
-  const [[row], readers = []] = await Promise.all([
-    topicRows(session, [topic]),
-    ifGiven(readersOf(session, name)),
-  ]);
+  const [[row], readers] = await Promise.all([topicRows(session, [topic]), readerWarnings(session, name)]);
   const { partitions, records, waitingRecords, tiered, mirror } = row!;
   const waiting = BigInt(waitingRecords ?? 0);
   const content = `${counted(partitions, 'partition')}${records === null || waitingRecords === null ? '' : ` and up to ${counted(BigInt(records) + waiting, 'record')}`}`;
-  const groups = readers.map(({ id }) => id);
   return {
     summary: `Deletes topic ${name} with ${content}.`,
     warnings: [
@@ -98,7 +111,7 @@ export async function planTopicDeletion(session: UserSession, name: string): Pro
         ? []
         : [`It is a copy. The mirror ${mirror} copies it again, unless its selection leaves the topic out.`]),
       ...(tiered === true ? ['Its records in remote storage are deleted too.'] : []),
-      ...(groups.length > 0 ? [`These groups read it: ${groups.join(', ')}.`] : []),
+      ...readers,
     ],
     changes: [{ subject: `${name} (id ${topic.id})`, from: content, to: null }],
     command: session.suggest('odradek topic delete', [name]),
@@ -116,9 +129,13 @@ export async function planTopicDeletion(session: UserSession, name: string): Pro
 
 export async function planTopicEmptying(session: UserSession, name: string): Promise<Plan> {
   const topic = await topicNamed(session, name);
-  const [plan, readers = []] = await Promise.all([
+  const [plan, readers] = await Promise.all([
     planEmptying(session.client, topic),
-    ifGiven(readersOf(session, name)),
+    readerWarnings(
+      session,
+      name,
+      ' A consumer that is behind loses its unread records, and goes on as its auto.offset.reset says.',
+    ),
   ]);
   if (plan.offsets <= 0) {
     const isHeld = plan.isDelayed || plan.cuts.some(({ cut, end }) => cut < end);
@@ -130,21 +147,11 @@ export async function planTopicEmptying(session: UserSession, name: string): Pro
   }
   const range = (from: Offset, to: Offset): string =>
     from < to ? `offsets ${from} to ${sub64(to, 1)}` : `empty, next offset ${to}`;
-  const groups = readers.map(({ id }) => id).join(', ');
   return {
     summary:
       `Deletes ${counted(plan.offsets, 'offset')} of topic ${name}, with all their records. ` +
       'Records that arrive after this preview are kept.',
-    warnings: [
-      'This cannot be undone.',
-      ...plan.warnings,
-      ...(groups === ''
-        ? []
-        : [
-            `These groups read it: ${groups}. A consumer that is behind loses its unread records, and ` +
-              'goes on as its auto.offset.reset says.',
-          ]),
-    ],
+    warnings: ['This cannot be undone.', ...plan.warnings, ...readers],
     changes: plan.cuts
       .filter(({ start, end }) => start < end)
       .map(({ partition, start, cut, end }) => ({

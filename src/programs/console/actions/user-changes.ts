@@ -8,6 +8,7 @@ import {
 } from '../../../common/client/admin/users.ts';
 import { QuotaEntityType } from '../../../common/config/keys/quota-keys.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
+import { superUsersAmong } from '../../diagnosis/vital-users.ts';
 import type { LoginMechanism } from '../../nodes/security/secured-configuration.ts';
 import { counted, orRefusal, ProblemError, problemOf } from '../problem.ts';
 import type { ChangeOf } from '../requests.ts';
@@ -23,7 +24,7 @@ export async function planNewPassword(session: UserSession, name: string): Promi
   const brokers = await brokersForClients(session);
   return {
     summary: `Gives user ${name} a new, random password.`,
-    warnings: replacementWarnings(session, name),
+    warnings: await replacementWarnings(session, name),
     changes: passwordChanges(user, user),
     command: session.suggest('odradek user password', [name], { generate: true }),
     async apply(attempt) {
@@ -48,7 +49,8 @@ export async function planUserDeletion(
   const credentials: PlanPart = {
     warnings: [
       ...(isCaller(session, name) ? [`This locks you out: the console is logged in as ${name}.`] : []),
-      'Its clients keep their open connections, and fail at their next login.',
+      ...(await superUsersAmong(session.client, [name])).values(),
+      'Its clients can no longer log in. Odradek also closes their open connections, but Apache Kafka does not.',
       ...(withRights ? [] : await keptRightsWarnings(session, name)),
     ],
     changes: user.mechanisms.map(each => ({ subject: `Password for ${each.name}`, from: 'Set', to: null })),
@@ -85,7 +87,7 @@ export function passwordChanges(before: User | undefined, after: User): Plan['ch
   }));
 }
 
-export function replacementWarnings(session: UserSession, name: string): string[] {
+export async function replacementWarnings(session: UserSession, name: string): Promise<string[]> {
   const own =
     session.user === null
       ? `This locks the console out: it is logged in as ${name}. Put the new password into its --command-config, and restart it.`
@@ -93,6 +95,7 @@ export function replacementWarnings(session: UserSession, name: string): string[
   return [
     `The password of ${name} will be replaced. Its clients fail at their next login, until they have the new one.`,
     ...(isCaller(session, name) ? [own] : []),
+    ...(await superUsersAmong(session.client, [name])).values(),
   ];
 }
 

@@ -9,6 +9,7 @@ import {
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { listPartitions } from '../../../../common/client/admin/topics.ts';
 import { type Command, command } from '../../frame/command.ts';
+import { INCOMPLETE } from '../../frame/exit-codes.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { partitionKey, type TopicPartition } from '../../../../common/client/cluster/topic-partition.ts';
 import { suggestFor } from '../../../diagnosis/suggest.ts';
@@ -120,8 +121,8 @@ const hanging = command({
       );
       context.print("'odradek txn abort TOPIC PARTITION OFFSET' ends one.");
     } else if (gaps.length === 0) context.print('No transaction hangs.');
-    if (gaps.length > 0) throw new ToolError(gaps.join('\n'));
-    return 0;
+    for (const gap of gaps) context.complain(gap);
+    return gaps.length > 0 ? INCOMPLETE : 0;
   },
 });
 

@@ -102,7 +102,7 @@ test('a login that cannot judge transactions doubts only those that are open for
     },
   ]);
   expect(await served.run('txn hanging')).toMatchObject({
-    exitCode: 1,
+    exitCode: 2,
     stdout: '',
     stderr: expect.stringContaining('hangs in orders-0, orders-1, because'),
   });
