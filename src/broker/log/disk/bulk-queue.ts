@@ -41,7 +41,17 @@ export class BulkQueue {
     }
   }
 
-  limitOf(kind: BulkKind): number {
+  /** Whether a transfer of a backlog waits for its turn. */
+  get hasBacklog(): boolean {
+    return this.waiting.backlog.length > 0;
+  }
+
+  /** With transfers of this size two run at a time, so the volume is not idle between them. */
+  transferBytesOf(kind: BulkKind): number {
+    return this.limitOf(kind) / 2;
+  }
+
+  private limitOf(kind: BulkKind): number {
     return kind === 'backlog' && this.hasSyncs() ? BACKLOG_BYTES_BESIDE_SYNCS : BULK_BYTES_MAX;
   }
 

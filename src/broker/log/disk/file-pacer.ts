@@ -6,14 +6,27 @@ import type { DirectoryLane } from './directory-lane.ts';
 export const WRITE_BACK_BYTES = 1024 * 1024;
 /** A write-back ends at a multiple of this, so that the next append does not change a page that is being written. */
 const BORDER_BYTES = 64 * 1024;
-/** Old records are loaded in aligned pieces of this size. */
+/** The size of a load for a reader that does not keep the volume busy. */
 export const PIECE_BYTES = 512 * 1024;
-/** A smaller read costs the volume no more than any other operation. */
+/**
+ * A smaller read costs the volume no more than any other operation. It looks at the page cache only if it crosses a
+ * multiple of this size, as a sequential reader does regularly.
+ */
 const BULK_READ_BYTES_MIN = 32 * 1024;
+/** A read is sequential if this many bytes in front of it are in the page cache. That needs no state for each reader. */
+const TRAIL_BYTES = 16 * 1024;
 /** The bytes that a file has just received are taken to be in the page cache. */
 const RECENT_BYTES = 256 * 1024;
-/** The most bytes that are loaded beyond a read. */
+/** The next load of a sequential reader begins at least this far ahead of its read. */
+const AHEAD_BYTES_MIN = PIECE_BYTES;
 const AHEAD_BYTES_MAX = 1024 * 1024;
+
+/** The bytes in [`start`, `end`) are on their way into the page cache. */
+interface Load {
+  readonly start: number;
+  readonly end: number;
+  readonly done: Promise<void>;
+}
 
 /** The file that a {@link FilePacer} serves. */
 export interface PacedFile {
@@ -36,8 +49,7 @@ export class FilePacer {
   private syncs = 0;
   /** The last write-back that was asked for, until it has ended. */
   private writingBack: Promise<void> | undefined;
-  /** The pieces that are being loaded, by their position. */
-  private readonly loading = new Map<number, Promise<void>>();
+  private readonly loads: Load[] = [];
 
   constructor(file: PacedFile, lane: DirectoryLane, paging: Paging) {
     this.file = file;
@@ -63,7 +75,9 @@ export class FilePacer {
     const end = this.writtenEnd - (this.writtenEnd % BORDER_BYTES);
     if (end <= this.dirtyFrom) return this.writingBack;
     const transfers = [this.writingBack];
-    for (const [position, length] of this.transfersOf(kind, this.dirtyFrom, end)) {
+    const step = lane.bulk.transferBytesOf(kind);
+    for (let position = this.dirtyFrom; position < end; position += step) {
+      const length = Math.min(step, end - position);
       const transfer = async (): Promise<void> => {
         const descriptor = file.descriptorNow;
         if (descriptor && this.syncs === syncs) await paging.writeBack(descriptor, position, length);
@@ -87,42 +101,63 @@ export class FilePacer {
    */
   prepareRead(descriptor: DiskFile, position: number, length: number): Promise<unknown> | undefined {
     const isRecent = position < this.writtenEnd && this.writtenEnd - position <= RECENT_BYTES;
-    if (length < BULK_READ_BYTES_MIN || isRecent) return undefined;
+    if (isRecent) return undefined;
     const readEnd = position + length;
-    const wantedEnd = readEnd + Math.min(AHEAD_BYTES_MAX, 4 * length);
+    const isSmall = length < BULK_READ_BYTES_MIN;
+    const crossesBorder = (position % BULK_READ_BYTES_MIN) + length >= BULK_READ_BYTES_MIN;
+    if (!crossesBorder && this.loadAt(position) === undefined) return undefined;
+    const aheadBytes = Math.min(AHEAD_BYTES_MAX, 4 * length);
+    const wantedEnd = readEnd + Math.max(AHEAD_BYTES_MIN, aheadBytes);
     const missing = position + this.paging.cachedBytes(descriptor, position, wantedEnd - position);
     const end = missing < wantedEnd ? Math.min(wantedEnd, descriptor.sizeSync()) : missing;
     if (missing >= end) return undefined;
+    if (this.followsCachedBytes(descriptor, position))
+      return this.loadRange(missing, readEnd, end, this.sequentialStep(length));
+    if (isSmall) return undefined;
+    const step = Math.min(PIECE_BYTES, this.lane.bulk.transferBytesOf('backlog'));
+    return this.loadRange(missing, readEnd, Math.min(end, readEnd + aheadBytes), step);
+  }
+
+  private followsCachedBytes(descriptor: DiskFile, position: number): boolean {
+    const bytes = Math.min(TRAIL_BYTES, position);
+    return bytes > 0 && this.paging.cachedBytes(descriptor, position - bytes, bytes) === bytes;
+  }
+
+  /** The size of the loads of a sequential reader. A lone reader with short reads gains nothing from two at a time. */
+  private sequentialStep(readBytes: number): number {
+    const { bulk } = this.lane;
+    const step = bulk.transferBytesOf('backlog');
+    return readBytes < step && !bulk.hasBacklog ? Math.max(step, PIECE_BYTES) : step;
+  }
+
+  /** Loads [`start`, `end`) in aligned transfers of `step` bytes. Resolves when the bytes below `neededEnd` are there. */
+  private loadRange(
+    start: number,
+    neededEnd: number,
+    end: number,
+    step: number,
+  ): Promise<unknown> | undefined {
     const needed: Promise<void>[] = [];
-    for (let start = missing - (missing % PIECE_BYTES); start < end; start += PIECE_BYTES) {
-      const loaded = this.loading.get(start) ?? this.load(start);
-      if (Math.max(start, missing) < readEnd) needed.push(loaded);
+    for (let position = start; position < end;) {
+      const load = this.loadAt(position) ?? this.startLoad(position - (position % step), step);
+      if (position < neededEnd) needed.push(load.done);
+      position = load.end;
     }
     return needed.length === 0 ? undefined : Promise.all(needed);
   }
 
-  /** Splits a range so that the queue runs two transfers at a time, and the volume is not idle between them. */
-  private *transfersOf(
-    kind: BulkKind,
-    start: number,
-    end: number,
-  ): Generator<[position: number, length: number]> {
-    const step = this.lane.bulk.limitOf(kind) / 2;
-    for (let position = start; position < end; position += step)
-      yield [position, Math.min(step, end - position)];
+  private loadAt(position: number): Load | undefined {
+    return this.loads.find(({ start, end }) => start <= position && position < end);
   }
 
-  private load(start: number): Promise<void> {
-    const { file, lane, paging } = this;
-    const transfers = this.transfersOf('backlog', start, start + PIECE_BYTES).map(([position, length]) =>
-      lane.runBulk('backlog', length, async () => {
-        if (file.descriptorNow) await paging.load(file.descriptorNow, position, length);
-      }),
-    );
-    const loaded = Promise.all(transfers).then(() => {
-      this.loading.delete(start);
+  private startLoad(start: number, length: number): Load {
+    const { file, lane, paging, loads } = this;
+    const done = lane.runBulk('backlog', length, async () => {
+      if (file.descriptorNow) await paging.load(file.descriptorNow, start, length);
+      loads.splice(loads.indexOf(load), 1);
     });
-    this.loading.set(start, loaded);
-    return loaded;
+    const load = { start, end: start + length, done };
+    loads.push(load);
+    return load;
   }
 }
