@@ -165,7 +165,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
    * that waits for this takes only as much of the volume as the live traffic leaves. Never rejects.
    */
   writeBack(): Promise<void> | undefined {
-    return this.segments.active.log.writeBack('backlog');
+    return this.segments.active.log.writeBack({ kind: 'copy', name: 'writes' });
   }
 
   /** Holds further appends back until the written ones are durable. The fsync would take them past the volume's queue. */

@@ -228,7 +228,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
 
   read(startOffset: Offset, maxBytes: number): Buffer | Promise<Buffer> {
     const { slices } = this.log.read(startOffset, maxBytes, 'logEnd', true);
-    const parts = slices.map(slice => slice.load());
+    const parts = slices.map(slice => slice.load({ kind: 'urgent', name: 'metadata' }));
     if (parts.every(part => Buffer.isBuffer(part)))
       return parts.length === 1 ? parts[0]! : Buffer.concat(parts);
     return Promise.all(parts).then(loaded => this.soundPart(Buffer.concat(loaded), startOffset));

@@ -53,7 +53,11 @@ export async function readBatches(
   for (let next = offset; ;) {
     const slices: Buffer[] = [];
     for (const slice of data.slices)
-      slices.push(slice.isLoaded ? (slice.load() as Buffer) : await slice.load(room));
+      slices.push(
+        slice.isLoaded
+          ? (slice.load() as Buffer)
+          : await slice.load({ kind: 'consumer', name: 'share groups' }, room),
+      );
     const looked = logBatches(log, slices, data.abortedTransactions, options);
     const part = looked instanceof Promise ? await looked : looked;
     const last = part.batches.at(-1);

@@ -356,7 +356,7 @@ export async function readBatches(log: UnifiedLog, startOffset: Offset, maxOffse
       ? log.queries.readDeleted(startOffset, READ_BYTES)
       : log.read(startOffset, READ_BYTES, 'logEnd', true);
   const loaded: Buffer[] = [];
-  for (const slice of slices) loaded.push(await slice.load());
+  for (const slice of slices) loaded.push(await slice.load({ kind: 'copy', name: 'backup' }));
   const bytes = Buffer.concat(loaded);
   for (const slice of slices) slice.release();
   return bytes;

@@ -85,7 +85,8 @@ class LogResync {
     this.replacement = replacements.of(log)!;
     const read = async (offset: Offset) => {
       const { slices } = log.read(offset, CHUNK_BYTES, 'logEnd', true);
-      return { records: Buffer.concat(await Promise.all(slices.map(slice => slice.load()))) };
+      const parts = await Promise.all(slices.map(slice => slice.load({ kind: 'copy', name: 'repair' })));
+      return { records: Buffer.concat(parts) };
     };
     this.own = new CheckedSource(log, { name: THIS_BROKER, read }, attempt.pause);
   }

@@ -63,7 +63,9 @@ function firstReadable(log: UnifiedLog, offset: Offset): Offset | ReplicaAnswer 
 /** Returns the records in memory of their own, and releases the slices. */
 async function copyOf({ slices }: FetchDataInfo): Promise<Buffer> {
   try {
-    return Buffer.concat(await Promise.all(slices.map(slice => slice.load())));
+    return Buffer.concat(
+      await Promise.all(slices.map(slice => slice.load({ kind: 'copy', name: 'repair' }))),
+    );
   } finally {
     for (const slice of slices) slice.release();
   }

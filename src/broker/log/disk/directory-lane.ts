@@ -1,6 +1,6 @@
 import { invariant } from '../../../common/base/assert.ts';
 import type { Clock, Disk, DiskFile, Paging, Timer, Timers } from '../../../common/runtime/runtime.ts';
-import { type BulkKind, BulkQueue } from './bulk-queue.ts';
+import { BulkQueue, type BulkTransfer, type BulkUser } from './bulk-queue.ts';
 import { type DeferredChange, DeferredChanges } from './deferred-changes.ts';
 import { BEHIND, DEFERRING, type DiskState, FAST, SLOW } from './disk-state.ts';
 import { DiskStopwatch } from './disk-stopwatch.ts';
@@ -169,8 +169,8 @@ export class DirectoryLane {
   }
 
   /** As {@link run}, for a transfer of `bytes` that first waits for its turn in the {@link BulkQueue}. */
-  runBulk(kind: BulkKind, bytes: number, transfer: () => Promise<void>): Promise<void> {
-    return this.bulk.run(kind, bytes, () => this.run(transfer, 'bulk'));
+  runBulk(user: BulkUser, bytes: number, transfer: () => Promise<void>): BulkTransfer {
+    return this.bulk.add(user, bytes, () => this.run(transfer, 'bulk'));
   }
 
   /** Call it only when the directory exists. */

@@ -2,7 +2,7 @@ import { invariant } from '../../../common/base/assert.ts';
 import type { BatchSearch, CheckedRun } from '../../../common/runtime/checked-run.ts';
 import type { Disk, DiskError, DiskFile, OpenMode } from '../../../common/runtime/runtime.ts';
 import { LOG_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../format/log-file-names.ts';
-import type { BulkKind } from './bulk-queue.ts';
+import type { BulkUser } from './bulk-queue.ts';
 import type { DeferredChange } from './deferred-changes.ts';
 import type { CachedFile, DescriptorCache } from './descriptor-cache.ts';
 import type { DirectoryLane } from './directory-lane.ts';
@@ -11,6 +11,7 @@ import type { WorkKind } from './fair-slots.ts';
 import { FilePacer } from './file-pacer.ts';
 import { isNoRoom } from './log-dir-space.ts';
 import type { ReadAllowance } from './read-allowance.ts';
+import { UNNAMED_USER, type VolumeUser } from './volume-user.ts';
 
 const CLOSED = Object.assign(new Error('EBADF: a file of a log is used after it was closed'), {
   code: 'EBADF',
@@ -204,12 +205,19 @@ export class FileInLane implements DiskFile, CachedFile {
     return this.readNow(file => file.sizeSync());
   }
 
-  read(target: Buffer, offset: number, length: number, position: number): Promise<number> {
-    return this.readAside(position, length, file => file.read(target, offset, length, position));
+  read(
+    target: Buffer,
+    offset: number,
+    length: number,
+    position: number,
+    user = UNNAMED_USER,
+  ): Promise<number> {
+    return this.readAside(user, position, length, file => file.read(target, offset, length, position));
   }
 
   /** Bytes that are not in the page cache wait for their turn at the volume, and hold no thread meanwhile. */
   private readAside<Value>(
+    user: VolumeUser,
     position: number,
     length: number,
     read: (descriptor: DiskFile) => Promise<Value>,
@@ -218,7 +226,7 @@ export class FileInLane implements DiskFile, CachedFile {
     const run = () => lane.run(() => this.use(read), 'read');
     return lane.afterChanges(this.path, async () => {
       const { descriptor } = this;
-      return (descriptor && this.pacer?.prepareRead(descriptor, position, length))?.then(run) ?? run();
+      return (descriptor && this.pacer?.prepareRead(user, descriptor, position, length))?.then(run) ?? run();
     });
   }
 
@@ -228,9 +236,15 @@ export class FileInLane implements DiskFile, CachedFile {
     return this.inOrder(() => this.use(read), 'read');
   }
 
-  checkBatches(search: BatchSearch, target: Buffer | undefined): Promise<CheckedRun | undefined> | undefined {
+  checkBatches(
+    search: BatchSearch,
+    target: Buffer | undefined,
+    user = UNNAMED_USER,
+  ): Promise<CheckedRun | undefined> | undefined {
     if (this.descriptor?.checkBatches === undefined) return undefined;
-    return this.readAside(search.position, search.length, async file => file.checkBatches?.(search, target));
+    return this.readAside(user, search.position, search.length, async file =>
+      file.checkBatches?.(search, target),
+    );
   }
 
   canSend(): boolean {
@@ -276,8 +290,8 @@ export class FileInLane implements DiskFile, CachedFile {
   }
 
   /** See {@link FilePacer.writeBack}. */
-  writeBack(kind: BulkKind): Promise<void> | undefined {
-    return this.pacer?.writeBack(kind);
+  writeBack(user: BulkUser): Promise<void> | undefined {
+    return this.pacer?.writeBack(user);
   }
 
   truncateSync(size: number): void {
@@ -331,6 +345,18 @@ export class FileInLane implements DiskFile, CachedFile {
   private inOrder<Value>(operation: () => Promise<Value>, kind?: WorkKind): Promise<Value> {
     return this.lane.afterChanges(this.path, () => this.lane.run(operation, kind));
   }
+}
+
+/** The reads of a file off the event loop. */
+export type FileReads = Pick<DiskFile, 'read' | 'checkBatches'>;
+
+/** Returns the reads of `file` that wait for the turns of `user` if their bytes are not in the page cache. */
+export function readsFor(user: VolumeUser, file: DiskFile): FileReads {
+  if (!(file instanceof FileInLane)) return file;
+  return {
+    read: (target, offset, length, position) => file.read(target, offset, length, position, user),
+    checkBatches: (search, target) => file.checkBatches(search, target, user),
+  };
 }
 
 /** Opens the first of `paths` that exists, for reading. */

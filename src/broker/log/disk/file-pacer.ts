@@ -1,6 +1,7 @@
 import type { DiskFile, Paging } from '../../../common/runtime/runtime.ts';
-import type { BulkKind } from './bulk-queue.ts';
+import type { BulkTransfer, BulkUser } from './bulk-queue.ts';
 import type { DirectoryLane } from './directory-lane.ts';
+import type { VolumeUser } from './volume-user.ts';
 
 /** A file is written back whenever it has grown by this much. */
 export const WRITE_BACK_BYTES = 1024 * 1024;
@@ -25,7 +26,7 @@ const AHEAD_BYTES_MAX = 1024 * 1024;
 interface Load {
   readonly start: number;
   readonly end: number;
-  readonly done: Promise<void>;
+  readonly transfer: BulkTransfer;
 }
 
 /** The file that a {@link FilePacer} serves. */
@@ -70,12 +71,12 @@ export class FilePacer {
   }
 
   /** Resolves when the written bytes have reached the volume, except for the last few. Never rejects. */
-  writeBack(kind: BulkKind): Promise<void> | undefined {
+  writeBack(user: BulkUser): Promise<void> | undefined {
     const { lane, paging, file, syncs } = this;
     const end = this.writtenEnd - (this.writtenEnd % BORDER_BYTES);
     if (end <= this.dirtyFrom) return this.writingBack;
     const transfers = [this.writingBack];
-    const step = lane.bulk.transferBytesOf(kind);
+    const step = lane.bulk.transferBytesOf(user);
     for (let position = this.dirtyFrom; position < end; position += step) {
       const length = Math.min(step, end - position);
       const transfer = async (): Promise<void> => {
@@ -83,7 +84,9 @@ export class FilePacer {
         if (descriptor && this.syncs === syncs) await paging.writeBack(descriptor, position, length);
       };
       // The kernel reports a lost write only to the descriptors that are open now. A later fsync might succeed (S8).
-      transfers.push(lane.runBulk(kind, length, transfer).catch((error: Error) => lane.changes.fail(error)));
+      transfers.push(
+        lane.runBulk(user, length, transfer).done.catch((error: Error) => lane.changes.fail(error)),
+      );
     }
     this.dirtyFrom = end;
     const writingBack = Promise.all(transfers).then(() => {
@@ -99,7 +102,12 @@ export class FilePacer {
    * Resolves when a read of this range will not wait for the volume; returns `undefined` if it will not now. Also begins
    * to load the bytes that follow. Never rejects: the read itself meets any error.
    */
-  prepareRead(descriptor: DiskFile, position: number, length: number): Promise<unknown> | undefined {
+  prepareRead(
+    user: VolumeUser,
+    descriptor: DiskFile,
+    position: number,
+    length: number,
+  ): Promise<unknown> | undefined {
     const isRecent = position < this.writtenEnd && this.writtenEnd - position <= RECENT_BYTES;
     if (isRecent) return undefined;
     const readEnd = position + length;
@@ -112,10 +120,10 @@ export class FilePacer {
     const end = missing < wantedEnd ? Math.min(wantedEnd, descriptor.sizeSync()) : missing;
     if (missing >= end) return undefined;
     if (this.followsCachedBytes(descriptor, position))
-      return this.loadRange(missing, readEnd, end, this.sequentialStep(length));
+      return this.loadRange(user, missing, readEnd, end, this.sequentialStep(user, length));
     if (isSmall) return undefined;
-    const step = Math.min(PIECE_BYTES, this.lane.bulk.transferBytesOf('backlog'));
-    return this.loadRange(missing, readEnd, Math.min(end, readEnd + aheadBytes), step);
+    const step = Math.min(PIECE_BYTES, this.lane.bulk.transferBytesOf(user));
+    return this.loadRange(user, missing, readEnd, Math.min(end, readEnd + aheadBytes), step);
   }
 
   private followsCachedBytes(descriptor: DiskFile, position: number): boolean {
@@ -124,14 +132,15 @@ export class FilePacer {
   }
 
   /** The size of the loads of a sequential reader. A lone reader with short reads gains nothing from two at a time. */
-  private sequentialStep(readBytes: number): number {
+  private sequentialStep(user: VolumeUser, readBytes: number): number {
     const { bulk } = this.lane;
-    const step = bulk.transferBytesOf('backlog');
+    const step = bulk.transferBytesOf(user);
     return readBytes < step && !bulk.hasBacklog ? Math.max(step, PIECE_BYTES) : step;
   }
 
   /** Loads [`start`, `end`) in aligned transfers of `step` bytes. Resolves when the bytes below `neededEnd` are there. */
   private loadRange(
+    user: VolumeUser,
     start: number,
     neededEnd: number,
     end: number,
@@ -139,8 +148,9 @@ export class FilePacer {
   ): Promise<unknown> | undefined {
     const needed: Promise<void>[] = [];
     for (let position = start; position < end;) {
-      const load = this.loadAt(position) ?? this.startLoad(position - (position % step), step);
-      if (position < neededEnd) needed.push(load.done);
+      const load = this.loadAt(position) ?? this.startLoad(user, position - (position % step), step);
+      load.transfer.shareWith(user);
+      if (position < neededEnd) needed.push(load.transfer.done);
       position = load.end;
     }
     return needed.length === 0 ? undefined : Promise.all(needed);
@@ -150,13 +160,13 @@ export class FilePacer {
     return this.loads.find(({ start, end }) => start <= position && position < end);
   }
 
-  private startLoad(start: number, length: number): Load {
+  private startLoad(user: VolumeUser, start: number, length: number): Load {
     const { file, lane, paging, loads } = this;
-    const done = lane.runBulk('backlog', length, async () => {
+    const transfer = lane.runBulk(user, length, async () => {
       if (file.descriptorNow) await paging.load(file.descriptorNow, start, length);
       loads.splice(loads.indexOf(load), 1);
     });
-    const load = { start, end: start + length, done };
+    const load = { start, end: start + length, transfer };
     loads.push(load);
     return load;
   }

@@ -10,6 +10,7 @@ import {
 } from '../../../common/record/record-batch.ts';
 import type { BatchRoom } from '../../../common/runtime/batch-room.ts';
 import type { BatchSearch, CheckedRun } from '../../../common/runtime/checked-run.ts';
+import type { VolumeUser } from '../disk/volume-user.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogState } from '../state/log-state.ts';
 import type { FetchIsolation } from '../state/read-limit.ts';
@@ -37,8 +38,9 @@ export interface ReadLimits {
   readonly isolation: FetchIsolation;
 }
 
-/** The abilities of the caller that receives the batches. */
+/** The caller that receives the batches, and its abilities. */
 export interface Receiver {
+  readonly user: VolumeUser;
   /** Whether the batches may stay in their file. */
   readonly sendsFiles: boolean;
   /** Decides on a first batch that exceeds the limit. Without it, a batch of any size is read. */
@@ -102,7 +104,7 @@ export class DiskReader {
     segment: LogSegment,
     firstPosition: number,
     { startOffset, maxBytes, maxOffset, minOneMessage: minOneBatch, isolation }: ReadLimits,
-    { sendsFiles, room }: Receiver,
+    { user, sendsFiles, room }: Receiver,
   ): Promise<LoadedBatches | 'passed' | undefined> {
     const passed = segment.corruption.findLast(
       each => each.endOffset <= startOffset && each.endPosition > firstPosition,
@@ -122,7 +124,7 @@ export class DiskReader {
       const epochs = this.epochsOf(segment);
       const search = { position, length, expected, startOffset, maxOffset, maxBytes, minOneBatch, epochs };
       const destination = this.destinationOf(segment, length, isolation, sendsFiles);
-      const { run, memory } = await checkSegment(this.log, segment, search, destination);
+      const { run, memory } = await checkSegment(this.log, segment, search, destination, user);
       try {
         if (segment.truncations !== truncations) return undefined;
         if (run.from > position) badSkipped = run.badSkipped;
@@ -130,11 +132,11 @@ export class DiskReader {
         // Good batches before a fault are returned. The next read starts at the fault, and gets the error.
         const fault = this.report(segment, run);
         if (run.to > run.from) {
-          const sound = run.lastBaseOffset > run.lastExpected ? await this.confirm(segment, run) : run;
+          const sound = run.lastBaseOffset > run.lastExpected ? await this.confirm(segment, run, user) : run;
           if (segment.truncations !== truncations) return undefined;
           if (sound.to === sound.from)
             throw corruptionIn(this.log, segment, run.from, `offset ${run.firstOffset} is out of order`);
-          return run.stop === 'hidden' ? undefined : this.finish(segment, search, sound, memory);
+          return run.stop === 'hidden' ? undefined : this.finish(segment, search, sound, memory, user);
         }
         if (fault !== undefined) throw fault;
       } finally {
@@ -207,20 +209,24 @@ export class DiskReader {
   }
 
   /** `run` ends with a batch behind a gap. Returns it without that batch if the next one contradicts its offsets. */
-  private async confirm(segment: LogSegment, run: CheckedRun): Promise<CheckedRun> {
+  private async confirm(segment: LogSegment, run: CheckedRun, user: VolumeUser): Promise<CheckedRun> {
     const { lastBaseOffset: baseOffset, lastExpected, nextOffset } = run;
     const batch = { baseOffset, lastOffsetDelta: diff64(nextOffset, baseOffset) - 1 };
-    if (new OffsetOrder(lastExpected).accept(batch, await this.successorOf(segment, run))) return run;
+    if (new OffsetOrder(lastExpected).accept(batch, await this.successorOf(segment, run, user))) return run;
     return { ...run, to: run.lastPosition, nextOffset: lastExpected };
   }
 
   /** The successor of the last batch of a run, for {@link OffsetOrder}. */
-  private async successorOf(segment: LogSegment, { to, successor }: CheckedRun): Promise<Offset> {
+  private async successorOf(
+    segment: LogSegment,
+    { to, successor }: CheckedRun,
+    user: VolumeUser,
+  ): Promise<Offset> {
     const corruption = segment.corruption.find(each => each.position === to);
     if (corruption !== undefined) return corruption.firstOffset;
     if (successor !== -1) return successor;
     if (to + LOG_OVERHEAD <= segment.writtenBytes) {
-      const header = await readSegment(this.log, segment, to, Buffer.alloc(LOG_OVERHEAD));
+      const header = await readSegment(this.log, segment, to, Buffer.alloc(LOG_OVERHEAD), user);
       if (header.length === LOG_OVERHEAD) return readInt64(header, 0);
     }
     return this.log.segments.endOf(segment, this.log.logEndOffset);
@@ -275,6 +281,7 @@ export class DiskReader {
     search: BatchSearch,
     run: CheckedRun,
     memory: MemoryReference | undefined,
+    user: VolumeUser,
   ): LoadedBatches | undefined {
     // The file of a deleted segment may be closed before a socket has taken the range.
     if (memory === undefined && segment.deleted) return undefined;
@@ -282,7 +289,7 @@ export class DiskReader {
     this.setHint(segment, to, nextOffset);
     const records =
       memory === undefined
-        ? new SegmentRange(this.log, segment, search, run)
+        ? new SegmentRange(this.log, segment, search, run, user)
         : new MemoryReference(memory.bytes.subarray(from - search.position, to - search.position));
     return { records, firstOffset, nextOffset };
   }

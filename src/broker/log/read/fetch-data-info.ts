@@ -2,6 +2,7 @@ import { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
 import type { Offset, ProducerId } from '../../../common/base/int64.ts';
 import type { BatchRoom } from '../../../common/runtime/batch-room.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
+import type { VolumeUser } from '../disk/volume-user.ts';
 
 /** Consecutive whole batches of one log, in memory or still on disk. */
 export interface FetchSlice {
@@ -15,11 +16,11 @@ export interface FetchSlice {
   /**
    * Returns the batches, which must not be changed: a `Buffer` without a copy if they are in memory, else the promise
    * of one read. It rejects with a `KafkaError` (CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR). It returns no batches if the
-   * first one is larger than planned, and `room` refuses the rest.
+   * first one is larger than planned, and `room` refuses the rest. A read from the volume waits for a turn of `user`.
    */
-  load(room?: BatchRoom): Buffer | Promise<Buffer>;
+  load(user?: VolumeUser, room?: BatchRoom): Buffer | Promise<Buffer>;
   /** In place of {@link load}, for batches on disk: checks them too, but may return them as a range of their file. */
-  loadForSocket?(room?: BatchRoom): Promise<Buffer | FileRange>;
+  loadForSocket?(user?: VolumeUser, room?: BatchRoom): Promise<Buffer | FileRange>;
   /**
    * Lets the pool reuse the memory of the batches. The owner of the slice calls it at most once, after its last read of
    * what {@link load} returned. A second reader makes a {@link LoadedSlice} of its own. Without the call the garbage

@@ -3,6 +3,7 @@ import { min64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { BatchRoom } from '../../../common/runtime/batch-room.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
+import { UNNAMED_USER } from '../disk/volume-user.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { type ReadSteps, runIfQuick, runInTurns } from '../segment/read-steps.ts';
 import { SegmentGoneError } from '../segment/segment-indexes.ts';
@@ -191,12 +192,12 @@ class ColdSlice implements FetchSlice {
     this.read = read;
   }
 
-  load(room?: BatchRoom): Promise<Buffer> {
-    return this.take({ sendsFiles: false, room }) as Promise<Buffer>;
+  load(user = UNNAMED_USER, room?: BatchRoom): Promise<Buffer> {
+    return this.take({ user, sendsFiles: false, room }) as Promise<Buffer>;
   }
 
-  loadForSocket(room?: BatchRoom): Promise<Buffer | FileRange> {
-    return this.take({ sendsFiles: true, room });
+  loadForSocket(user = UNNAMED_USER, room?: BatchRoom): Promise<Buffer | FileRange> {
+    return this.take({ user, sendsFiles: true, room });
   }
 
   private async take(receiver: Receiver): Promise<Buffer | FileRange> {

@@ -3,6 +3,7 @@ import { KafkaError } from '../../../common/protocol/errors.ts';
 import type { BatchSearch, CheckedRun } from '../../../common/runtime/checked-run.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
 import { isDiskError } from '../disk/log-directory-state.ts';
+import type { VolumeUser } from '../disk/volume-user.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogState } from '../state/log-state.ts';
 import { checkSegment, corruptionIn, readSegment, SHORTER_FILE } from './segment-reads.ts';
@@ -26,10 +27,11 @@ export class SegmentRange implements FileRange {
   private readonly truncations: number;
   private readonly search: BatchSearch;
   private readonly run: CheckedRun;
+  private readonly user: VolumeUser;
   private checkedMs: number;
 
   /** `run` is the result of `search`, and was just checked. */
-  constructor(log: LogState, segment: LogSegment, search: BatchSearch, run: CheckedRun) {
+  constructor(log: LogState, segment: LogSegment, search: BatchSearch, run: CheckedRun, user: VolumeUser) {
     this.length = run.to - run.from;
     this.log = log;
     this.segment = segment;
@@ -37,6 +39,7 @@ export class SegmentRange implements FileRange {
     this.truncations = segment.truncations;
     this.search = search;
     this.run = run;
+    this.user = user;
     this.checkedMs = log.environment.runtime.clock.monotonicMs();
     segment.sentBytes = Math.max(segment.sentBytes, run.to);
   }
@@ -56,7 +59,7 @@ export class SegmentRange implements FileRange {
     const { log, segment } = this;
     this.throwIfGone();
     if (this.isLate) await this.checkAgain();
-    const { length } = await readSegment(log, segment, this.position + offset, target);
+    const { length } = await readSegment(log, segment, this.position + offset, target, this.user);
     if (segment.truncations !== this.truncations) this.throwIfGone();
     if (length < target.length) throw corruptionIn(log, segment, this.position + offset, SHORTER_FILE);
   }
@@ -65,7 +68,7 @@ export class SegmentRange implements FileRange {
     const { log, segment, position, length } = this;
     const { firstOffset, nextOffset } = this.run;
     const search = { ...this.search, position, length, expected: firstOffset, maxOffset: INT64_MAX };
-    const { run, memory } = await checkSegment(log, segment, search, 'socket');
+    const { run, memory } = await checkSegment(log, segment, search, 'socket', this.user);
     memory?.release();
     this.throwIfGone();
     if (run.to !== position + length || run.firstOffset !== firstOffset || run.nextOffset !== nextOffset)

@@ -2,6 +2,8 @@ import { type MemoryReference, memoryPool } from '../../../common/base/bytes/cou
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { BatchSearch, CheckedRun } from '../../../common/runtime/checked-run.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
+import { readsFor } from '../disk/file-in-lane.ts';
+import type { VolumeUser } from '../disk/volume-user.ts';
 import { checkBatches } from '../segment/batch-check.ts';
 import { readUpToAsync } from '../segment/disk-bytes.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
@@ -38,9 +40,10 @@ export function readSegment(
   segment: LogSegment,
   position: number,
   target: Buffer,
+  user: VolumeUser,
 ): Promise<Buffer> {
   return withFile(log, segment, position, async file =>
-    target.subarray(0, await readUpToAsync(file, target, target.length, position)),
+    target.subarray(0, await readUpToAsync(readsFor(user, file), target, target.length, position)),
   );
 }
 
@@ -62,16 +65,18 @@ export function checkSegment(
   segment: LogSegment,
   search: BatchSearch,
   destination: Destination,
+  user: VolumeUser,
 ): Promise<CheckedBytes> {
   const { position, length } = search;
   return withFile(log, segment, position, async file => {
     let memory = destination === 'socket' && file.canSend?.() === true ? undefined : memoryPool.take(length);
+    const reads = readsFor(user, file);
     try {
-      const checking = file.checkBatches?.(search, memory?.bytes);
+      const checking = reads.checkBatches?.(search, memory?.bytes);
       const run = checking && (await checking);
       if (run !== undefined) return { run, memory };
       memory ??= memoryPool.take(length);
-      const count = await readUpToAsync(file, memory.bytes, length, position);
+      const count = await readUpToAsync(reads, memory.bytes, length, position);
       const steps = checkBatches(memory.bytes.subarray(0, count), search);
       const { answers } = log.environment.runtime.turns;
       let step = steps.next();

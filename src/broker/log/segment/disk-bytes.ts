@@ -13,7 +13,7 @@ export function readUpTo(handle: DiskFile, target: Buffer, length: number, posit
 
 /** As {@link readUpTo}, off the event loop. */
 export async function readUpToAsync(
-  handle: DiskFile,
+  handle: Pick<DiskFile, 'read'>,
   target: Buffer,
   length: number,
   position: number,

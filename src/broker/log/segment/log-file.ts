@@ -1,7 +1,7 @@
 import { invariant } from '../../../common/base/assert.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { Disk, DiskError, DiskFile } from '../../../common/runtime/runtime.ts';
-import type { BulkKind } from '../disk/bulk-queue.ts';
+import type { BulkUser } from '../disk/bulk-queue.ts';
 import { diskStateAt, openFor } from '../disk/directory-lanes.ts';
 import type { DirectoryNames } from '../disk/directory-names.ts';
 import type { DiskState } from '../disk/disk-state.ts';
@@ -120,8 +120,8 @@ export class LogFile implements FileOwner {
   }
 
   /** See `FilePacer.writeBack`. */
-  writeBack(kind: BulkKind): Promise<void> | undefined {
-    return this.handle instanceof FileInLane ? this.handle.writeBack(kind) : undefined;
+  writeBack(user: BulkUser): Promise<void> | undefined {
+    return this.handle instanceof FileInLane ? this.handle.writeBack(user) : undefined;
   }
 
   unpin(): void {

@@ -1,3 +1,4 @@
+import type { VolumeUser } from '../../log/disk/volume-user.ts';
 import { type FetchDataInfo, LoadedSlice } from '../../log/read/fetch-data-info.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
 import type { FileRange, Timers } from '../../../common/runtime/runtime.ts';
@@ -20,6 +21,8 @@ export interface FetchLoaderOptions {
   readonly isolation: FetchIsolation;
   /** See `FetchParams.sendsFiles`. */
   readonly sendsFiles: boolean;
+  /** Names the fetcher of a target for its turns at the volume. */
+  readonly userOf: (target: FetchTarget) => VolumeUser;
   /** Counts the records while they are loaded. Undefined for a follower. */
   readonly budget: ResponseBudget | undefined;
   /** Returns the requested targets that may have records. */
@@ -187,14 +190,15 @@ function keepLate(target: FetchTarget, bytes: number, { timers, budget }: FetchL
 /** Returns `read` with its records as a range of a file, or in memory, in slices that belong to the caller alone. */
 function loadTarget(
   read: TargetRead,
-  { isSession, isolation, sendsFiles, budget }: FetchLoaderOptions,
+  options: FetchLoaderOptions,
   roomOfFetch: BatchRoom | undefined,
 ): TargetRead | Promise<TargetRead> {
+  const { isSession, isolation, sendsFiles, budget } = options;
   const { target, result } = read;
   const { data } = result;
   const { partition } = target;
   if (data === undefined || isInMemory(data)) return read;
-  if (!isSession || partition === undefined) return loadFrom(read, data, sendsFiles, roomOfFetch);
+  if (!isSession || partition === undefined) return loadFrom(read, data, options, roomOfFetch);
   const fetchOffset = data.fetchOffset.offset;
   const { leaderEpoch } = partition;
   let load = target.pendingLoad;
@@ -212,7 +216,7 @@ function loadTarget(
       isolation,
       sendsFiles,
       room,
-      read: loadFrom(read, data, sendsFiles, room),
+      read: loadFrom(read, data, options, room),
     };
     target.setPendingLoad(load);
   }
@@ -230,15 +234,18 @@ function loadTarget(
 async function loadFrom(
   read: TargetRead,
   data: FetchDataInfo,
-  sendsFiles: boolean,
+  { sendsFiles, userOf }: FetchLoaderOptions,
   room: BatchRoom | undefined,
 ): Promise<TargetRead> {
   const { target, result } = read;
   const removals = target.partition?.log?.removals;
   const count = removals?.count;
+  const user = userOf(target);
   try {
     const records = await Promise.all(
-      data.slices.map(slice => (sendsFiles ? slice.loadForSocket?.(room) : undefined) ?? slice.load(room)),
+      data.slices.map(
+        slice => (sendsFiles ? slice.loadForSocket?.(user, room) : undefined) ?? slice.load(user, room),
+      ),
     );
     // After a removal the records may come from the new segment, and `result.removals` would not describe them.
     const isOutdated = target.owner.isFollower && removals?.count !== count;

@@ -29,6 +29,7 @@ import { isThrottledReplica, type ReplicationQuota } from '../replication-quota.
 import type { TopicTraffic } from '../topic-traffic.ts';
 import type { ResponseBudget } from '../../../common/runtime/response-budget.ts';
 import { availableBytes } from './available-bytes.ts';
+import type { VolumeUser } from '../../log/disk/volume-user.ts';
 
 /** The dependencies of a {@link FetchReader}. */
 export interface FetchReaderOptions {
@@ -145,6 +146,7 @@ export class FetchReader {
       isSession: !context.isFull,
       isolation: params.isolation,
       sendsFiles: params.sendsFiles === true,
+      userOf: target => volumeUserOf(params, target),
       budget: params.replicaId === CONSUMER ? this.budget : undefined,
       due: () => context.due(),
       readMore: (targets, sizeInBytes) => this.readAll(params, context, targets, sizeInBytes),
@@ -361,4 +363,10 @@ function divergence(log: UnifiedLog, wanted: FetchPartition): FetchPartitionResu
     throw new KafkaError(Errors.CORRUPT_MESSAGE, `corruption hides the end of epoch ${end.leaderEpoch}`);
   const diverges = end.leaderEpoch < lastFetchedEpoch || end.offset < fetchOffset;
   return diverges ? { epoch: end.leaderEpoch, endOffset: end.offset } : undefined;
+}
+
+/** Producers wait for a follower that is in sync. */
+function volumeUserOf({ replicaId, connectionId = '' }: FetchParams, { partition }: FetchTarget): VolumeUser {
+  if (replicaId === CONSUMER) return { kind: 'consumer', name: connectionId };
+  return { kind: partition?.isInSync(replicaId) ? 'urgent' : 'copy', name: `broker ${replicaId}` };
 }

@@ -222,7 +222,7 @@ export class ReplicaAlterLogDirsManager {
     const maxBytes = Math.min(CHUNK_BYTES, this.options.bytesPerSecond());
     const { logEndOffset } = current;
     const { slices } = current.read(future.logEndOffset, maxBytes, 'logEnd', true);
-    const parts = await Promise.all(slices.map(slice => slice.load()));
+    const parts = await Promise.all(slices.map(slice => slice.load({ kind: 'copy', name: 'move' })));
     // The current log may have been truncated meanwhile. The copy is truncated to match before it is used.
     if (move.isEnded) return;
     const bytes = await appendCopied(current, future, parts);

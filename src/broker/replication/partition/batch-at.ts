@@ -7,6 +7,6 @@ export async function batchAt(log: UnifiedLog, offset: Offset): Promise<RecordBa
   for (;;) {
     const { slices, pending } = log.read(offset, 1, 'logEnd', true);
     if (pending !== undefined) await pending;
-    else return slices[0] && RecordBatch.at(await slices[0].load(), 0);
+    else return slices[0] && RecordBatch.at(await slices[0].load({ kind: 'urgent', name: 'batch' }), 0);
   }
 }

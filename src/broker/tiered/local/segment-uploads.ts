@@ -8,6 +8,7 @@ import type { ClosedSegment, SegmentUpload, SegmentIndexFiles } from './segment-
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { logChangedError, snapshotAt } from './boundary-snapshots.ts';
 import { checkBeforeUpload } from './upload-checks.ts';
+import { readsFor } from '../../log/disk/file-in-lane.ts';
 
 /** See `LogTier.closedSegments`. Throws `DiskError`. */
 export function closedSegments({ segments, logEndOffset }: UnifiedLog, from: Offset): ClosedSegment[] {
@@ -70,7 +71,7 @@ function* indexesOf(log: UnifiedLog, segment: LogSegment): ReadSteps<IndexConten
 /** The file stays readable until `close`, even if retention deletes the segment. */
 function holdOpen(log: UnifiedLog, segment: LogSegment): Pick<SegmentUpload, 'read' | 'close'> {
   const { life } = log;
-  const file = segment.log.pin();
+  const file = readsFor({ kind: 'copy', name: 'tier' }, segment.log.pin());
   let isOpen = true;
   return {
     async read(target, position) {

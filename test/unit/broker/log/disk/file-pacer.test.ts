@@ -2,12 +2,14 @@ import { describe, expect, test } from 'vitest';
 import { BACKLOG_BYTES_BESIDE_SYNCS } from '../../../../../src/broker/log/disk/bulk-queue.ts';
 import { MIB, rangesOf, read, volume } from './paced-volume.ts';
 
+const COPY = { kind: 'copy', name: 'writes' } as const;
+
 test('beside syncs, a backlog keeps less in flight, in two transfers', async () => {
   const { runtime, running, lane, open, drain } = volume();
   lane.bulk.hasSyncs = () => true;
   const file = open('copy');
   file.writeSync([Buffer.alloc(MIB)], 0);
-  void file.writeBack('backlog');
+  void file.writeBack(COPY);
   await runtime.settle();
   expect(running.map(({ length }) => 2 * length)).toEqual(Array(2).fill(BACKLOG_BYTES_BESIDE_SYNCS));
   expect(rangesOf(await drain()).at(-1)).toEqual([0.75, 0.25]);
@@ -46,7 +48,7 @@ describe('write-back', () => {
     const copies = ['c1', 'c2'].map(open);
     for (const copy of copies) copy.writeSync([Buffer.alloc(MIB)], 0);
     open('live').writeSync([Buffer.alloc(8 * MIB)], 0);
-    const waits = copies.map(copy => copy.writeBack('backlog'));
+    const waits = copies.map(copy => copy.writeBack(COPY));
     expect((await drain()).map(({ path }) => path[6]).join('')).toBe('lllclllcll');
     await Promise.all(waits);
   });
@@ -57,7 +59,7 @@ describe('write-back', () => {
     lane.changes.onFailure = error => failures.push(error);
     const file = open('a');
     file.writeSync([Buffer.alloc(MIB)], 0);
-    const waiting = file.writeBack('backlog');
+    const waiting = file.writeBack(COPY);
     await runtime.settle();
     const error = Object.assign(new Error('EIO'), { code: 'EIO' });
     running[0]!.end(error);
