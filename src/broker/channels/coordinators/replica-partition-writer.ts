@@ -162,7 +162,7 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     // A new leader may still be writing batches that it has fetched as a follower.
     if (offset >= leaderLog().logEndOffset) await leaderLog().settled();
     const { slices } = leaderLog().read(offset, maxBytes, 'logEnd', true);
-    const parts = await Promise.all(slices.map(slice => slice.load()));
+    const parts = await Promise.all(slices.map(slice => slice.load({ kind: 'urgent', name: 'coordinator' })));
     return parts.length === 1 ? parts[0]! : Buffer.concat(parts);
   }
 
