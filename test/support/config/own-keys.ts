@@ -21,6 +21,7 @@ export const OWN_KEYS = [
   'group.streams.acceptable.recovery.lag',
   'log.compressed.batch.validation',
   'log.dirs.min.free.bytes',
+  'log.dirs.queue.bytes',
   'log.durability',
   'metrics.listener',
   'metrics.password',

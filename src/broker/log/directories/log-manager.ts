@@ -50,6 +50,7 @@ import { UnifiedLog, type UnifiedLogEnvironment } from '../unified-log.ts';
 import type { HealingRecorder } from '../../../common/base/healing.ts';
 import type { IdleSweep } from '../../memory/idle-sweep.ts';
 import { sweepProducers } from './sweep-producers.ts';
+import type { BulkQueue } from '../disk/bulk-queue.ts';
 
 export type { LogDirDescription } from './log-dir-description.ts';
 
@@ -62,6 +63,8 @@ export interface LogManagerOptions extends DescriptorLimits, LogDirectoriesOptio
   readonly configOf?: (topic: string) => LogConfig;
   /** The `directory.id` of each log directory, from its meta.properties. */
   readonly directoryIds?: ReadonlyMap<string, Uuid>;
+  /** Returns the current `log.dirs.queue.bytes`. */
+  readonly queueBytes?: () => number;
   readonly writeMode?: WriteMode;
   readonly journalLimits?: JournalLimits;
   /**
@@ -203,7 +206,9 @@ export class LogManager {
     this.directories = new LogDirectories(disk, logger, this.registry, runtime.turns.answers, options);
     const limited = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), SLOW_LOG_PERIOD_MS);
     for (const logDir of options.logDirs) {
-      disk.laneOf(logDir).onSlowForLong = () => {
+      const lane = disk.laneOf(logDir);
+      if (options.queueBytes !== undefined) lane.bulk.sizeInBytes = options.queueBytes;
+      lane.onSlowForLong = () => {
         limited.warn(logDir, 'a log directory is on a slow disk: only its partitions wait for it', {
           logDir,
         });
@@ -634,6 +639,11 @@ export class LogManager {
 
   get onlineLogDirs(): string[] {
     return this.directories.online.map(directory => directory.path);
+  }
+
+  /** The large transfers of a log directory, by their kind. */
+  queueCountsOf(logDir: string): BulkQueue['counts'] {
+    return this.disk.laneOf(logDir).bulk.counts;
   }
 
   get hasOfflineLogDirs(): boolean {

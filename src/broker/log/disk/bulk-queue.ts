@@ -1,5 +1,7 @@
+import { DEFAULT_QUEUE_BYTES } from '../../../common/config/keys/log-keys.ts';
+import type { Clock } from '../../../common/runtime/runtime.ts';
 import { UserTurns } from './user-turns.ts';
-import type { VolumeUser } from './volume-user.ts';
+import type { BacklogKind, VolumeUser } from './volume-user.ts';
 
 /**
  * `live` stands for the write-back of records that have arrived anyway. All other transfers form the *backlog*: reads of
@@ -7,10 +9,12 @@ import type { VolumeUser } from './volume-user.ts';
  */
 export type BulkUser = 'live' | VolumeUser;
 
-/** A volume of 60 MB/s needs 35 ms for this. One that answers in 2 ms can still deliver 1 GB/s. */
-export const BULK_BYTES_MAX = 2 * 1024 * 1024;
-/** A commit waits for several operations of the volume in a row, and each of them behind this much of a backlog. */
-export const BACKLOG_BYTES_BESIDE_SYNCS = 512 * 1024;
+/** A commit waits for several operations of the volume in a row, and each of them behind this share of the queue. */
+const BACKLOG_SHARE_BESIDE_SYNCS = 1 / 4;
+/** Transfers begin and end at multiples of this, so that no two of them share a page. */
+export const BORDER_BYTES = 64 * 1024;
+/** A large queue runs more transfers instead of larger ones, since a reader waits for a whole transfer. */
+const TRANSFER_BYTES_MAX = 4 * 1024 * 1024;
 /** While both wait, the backlog gets one transfer after this many live ones. */
 const LIVE_TURNS = 3;
 
@@ -20,8 +24,21 @@ export interface BulkTransfer {
   shareWith(user: VolumeUser): void;
 }
 
+/** The transfers of one kind. A shared transfer counts for the user that has added it. */
+export interface BulkCounts {
+  waitingBytes: number;
+  startedBytes: number;
+  startedTransfers: number;
+  /** The sum of the waits of the started transfers. */
+  waitedMs: number;
+}
+
+const noCounts = (): BulkCounts => ({ waitingBytes: 0, startedBytes: 0, startedTransfers: 0, waitedMs: 0 });
+
 interface Waiting {
   readonly bytes: number;
+  readonly counts: BulkCounts;
+  readonly sinceMs: number;
   readonly start: () => void;
 }
 
@@ -32,16 +49,32 @@ interface Waiting {
 export class BulkQueue {
   /** Whether clients wait for syncs of this directory. */
   hasSyncs: () => boolean = () => false;
+  /** Returns the current `log.dirs.queue.bytes`. */
+  sizeInBytes: () => number = () => DEFAULT_QUEUE_BYTES;
+  readonly counts: Readonly<Record<'live' | BacklogKind, BulkCounts>> = {
+    live: noCounts(),
+    urgent: noCounts(),
+    consumer: noCounts(),
+    copy: noCounts(),
+    upkeep: noCounts(),
+  };
+  private readonly clock: Clock;
   private readonly live: Waiting[] = [];
   private readonly backlog = new UserTurns<Waiting>();
   private runningBytes = 0;
   private liveTurns = 0;
 
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
   /** The transfers of one user start in the order of the calls. */
   add(user: BulkUser, bytes: number, transfer: () => Promise<void>): BulkTransfer {
     const { backlog } = this;
     const { promise: turn, resolve: start } = Promise.withResolvers<void>();
-    const waiting = { bytes, start };
+    const counts = this.counts[user === 'live' ? user : user.kind];
+    const waiting = { bytes, counts, sinceMs: this.clock.monotonicMs(), start };
+    counts.waitingBytes += bytes;
     if (user === 'live') this.live.push(waiting);
     else backlog.add(user, waiting);
     this.startNext();
@@ -61,13 +94,14 @@ export class BulkQueue {
     return this.backlog.next !== undefined;
   }
 
-  /** With transfers of this size two run at a time, so the volume is not idle between them. */
+  /** With transfers of this size at least two run at a time, so the volume is not idle between them. */
   transferBytesOf(user: BulkUser): number {
-    return this.limitBytes(user === 'live') / 2;
+    const bytes = Math.min(TRANSFER_BYTES_MAX, this.limitBytes(user === 'live') / 2);
+    return Math.max(BORDER_BYTES, bytes - (bytes % BORDER_BYTES));
   }
 
   private limitBytes(isLive: boolean): number {
-    return !isLive && this.hasSyncs() ? BACKLOG_BYTES_BESIDE_SYNCS : BULK_BYTES_MAX;
+    return this.sizeInBytes() * (!isLive && this.hasSyncs() ? BACKLOG_SHARE_BESIDE_SYNCS : 1);
   }
 
   private startNext(): void {
@@ -79,8 +113,16 @@ export class BulkQueue {
       if (this.runningBytes > 0 && this.runningBytes + next.bytes > this.limitBytes(isLive)) return;
       (isLive ? live : backlog).shift();
       this.liveTurns = isLive ? this.liveTurns + 1 : 0;
-      this.runningBytes += next.bytes;
-      next.start();
+      this.start(next);
     }
+  }
+
+  private start({ bytes, counts, sinceMs, start }: Waiting): void {
+    this.runningBytes += bytes;
+    counts.waitingBytes -= bytes;
+    counts.startedBytes += bytes;
+    counts.startedTransfers++;
+    counts.waitedMs += this.clock.monotonicMs() - sinceMs;
+    start();
   }
 }

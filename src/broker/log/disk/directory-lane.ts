@@ -32,7 +32,7 @@ const RECOVERY_MAX_MS = 10_000;
 export class DirectoryLane {
   readonly changes: DeferredChanges;
   readonly readAllowance: ReadAllowance;
-  readonly bulk = new BulkQueue();
+  readonly bulk: BulkQueue;
   /** The bytes of all writes that {@link writeNow} and {@link write} have finished. */
   writtenBytes = 0;
   private readonly clock: Clock;
@@ -61,6 +61,7 @@ export class DirectoryLane {
   constructor(clock: Clock, timers: Timers, limit: number, logDir = '') {
     this.changes = new DeferredChanges(logDir, operation => this.runChange(operation));
     this.readAllowance = new ReadAllowance(clock, timers);
+    this.bulk = new BulkQueue(clock);
     this.logDir = logDir;
     this.clock = clock;
     this.timers = timers;

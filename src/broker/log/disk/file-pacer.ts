@@ -1,12 +1,10 @@
 import type { DiskFile, Paging } from '../../../common/runtime/runtime.ts';
-import type { BulkTransfer, BulkUser } from './bulk-queue.ts';
+import { BORDER_BYTES, type BulkTransfer, type BulkUser } from './bulk-queue.ts';
 import type { DirectoryLane } from './directory-lane.ts';
 import type { VolumeUser } from './volume-user.ts';
 
 /** A file is written back whenever it has grown by this much. */
 export const WRITE_BACK_BYTES = 1024 * 1024;
-/** A write-back ends at a multiple of this, so that the next append does not change a page that is being written. */
-const BORDER_BYTES = 64 * 1024;
 /** The size of a load for a reader that does not keep the volume busy. */
 export const PIECE_BYTES = 512 * 1024;
 /**
@@ -20,7 +18,6 @@ const TRAIL_BYTES = 16 * 1024;
 const RECENT_BYTES = 256 * 1024;
 /** The next load of a sequential reader begins at least this far ahead of its read. */
 const AHEAD_BYTES_MIN = PIECE_BYTES;
-const AHEAD_BYTES_MAX = 1024 * 1024;
 
 /** The bytes in [`start`, `end`) are on their way into the page cache. */
 interface Load {
@@ -73,6 +70,7 @@ export class FilePacer {
   /** Resolves when the written bytes have reached the volume, except for the last few. Never rejects. */
   writeBack(user: BulkUser): Promise<void> | undefined {
     const { lane, paging, file, syncs } = this;
+    // The next append must not change a page that is being written.
     const end = this.writtenEnd - (this.writtenEnd % BORDER_BYTES);
     if (end <= this.dirtyFrom) return this.writingBack;
     const transfers = [this.writingBack];
@@ -114,7 +112,7 @@ export class FilePacer {
     const isSmall = length < BULK_READ_BYTES_MIN;
     const crossesBorder = (position % BULK_READ_BYTES_MIN) + length >= BULK_READ_BYTES_MIN;
     if (!crossesBorder && this.loadAt(position) === undefined) return undefined;
-    const aheadBytes = Math.min(AHEAD_BYTES_MAX, 4 * length);
+    const aheadBytes = Math.min(this.lane.bulk.sizeInBytes() / 2, 4 * length);
     const wantedEnd = readEnd + Math.max(AHEAD_BYTES_MIN, aheadBytes);
     const missing = position + this.paging.cachedBytes(descriptor, position, wantedEnd - position);
     const end = missing < wantedEnd ? Math.min(wantedEnd, descriptor.sizeSync()) : missing;
@@ -135,7 +133,8 @@ export class FilePacer {
   private sequentialStep(user: VolumeUser, readBytes: number): number {
     const { bulk } = this.lane;
     const step = bulk.transferBytesOf(user);
-    return readBytes < step && !bulk.hasBacklog ? Math.max(step, PIECE_BYTES) : step;
+    const isLone = readBytes < step && !bulk.hasBacklog;
+    return isLone && step < PIECE_BYTES ? 2 * step : step;
   }
 
   /** Loads [`start`, `end`) in aligned transfers of `step` bytes. Resolves when the bytes below `neededEnd` are there. */

@@ -13,6 +13,9 @@ import {
 import { TOPIC_TABLE } from './topic-keys.ts';
 import { INTERNAL, THREADS } from './statuses.ts';
 
+/** A volume of 60 MB/s needs 35 ms for this. One that answers in 2 ms can still deliver 1 GB/s. */
+export const DEFAULT_QUEUE_BYTES = 2 * 1024 * 1024;
+
 /** Where and how records are stored. */
 export const LOG_KEYS = [
   list(
@@ -62,6 +65,16 @@ export const LOG_KEYS = [
       'of them, and is more than a busy broker writes between two checks. 0 keeps nothing free, but a broker ' +
       'with tiered storage keeps at least 16 MiB.',
     { check: atLeast(0) },
+  ),
+  int(
+    'log.dirs.queue.bytes',
+    DEFAULT_QUEUE_BYTES,
+    'LOW',
+    'The most bytes of large reads and writes that each log directory has in flight at its disk. Old records and ' +
+      'copies get a quarter of this while producers wait for syncs. A larger value gives an array of hard disks more ' +
+      'throughput, and makes producers wait longer beside a replay or a new replica. It has an effect only on Linux ' +
+      'with ext4 or XFS.',
+    { check: between(512 * 1024, 64 * 1024 * 1024) },
   ),
   TOPIC_TABLE.segmentBytes.inherits,
   TOPIC_TABLE.segmentMs.inherits,

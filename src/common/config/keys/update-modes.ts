@@ -65,6 +65,7 @@ const CLUSTER_WIDE: ReadonlySet<string> = new Set([
   'log.cleaner.threads',
   'log.compressed.batch.validation',
   'log.dirs.min.free.bytes',
+  'log.dirs.queue.bytes',
   'max.connection.creation.rate',
   'max.connections',
   'max.connections.per.ip',

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { BACKLOG_BYTES_BESIDE_SYNCS } from '../../../../../src/broker/log/disk/bulk-queue.ts';
-import { MIB, rangesOf, read, volume } from './paced-volume.ts';
+import { BACKLOG_BYTES_BESIDE_SYNCS, MIB, rangesOf, read, volume } from './paced-volume.ts';
 
 const COPY = { kind: 'copy', name: 'writes' } as const;
 

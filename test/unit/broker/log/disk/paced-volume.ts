@@ -1,12 +1,13 @@
 import { expect } from 'vitest';
-import { BULK_BYTES_MAX } from '../../../../../src/broker/log/disk/bulk-queue.ts';
 import { DirectoryLanes } from '../../../../../src/broker/log/disk/directory-lanes.ts';
 import type { FileInLane } from '../../../../../src/broker/log/disk/file-in-lane.ts';
+import { DEFAULT_QUEUE_BYTES } from '../../../../../src/common/config/keys/log-keys.ts';
 import type { DiskFile, Paging } from '../../../../../src/common/runtime/runtime.ts';
 import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 export const KIB = 2 ** 10;
 export const MIB = 2 ** 20;
+export const BACKLOG_BYTES_BESIDE_SYNCS = DEFAULT_QUEUE_BYTES / 4;
 const PAGE_BYTES = 4 * KIB;
 
 export interface Transfer {
@@ -53,7 +54,7 @@ export class ManualPaging implements Paging {
   }
 
   /** Ends the transfers one by one, and returns them in the order of their start. */
-  async drain(settle: () => Promise<unknown>, limitBytes = BULK_BYTES_MAX): Promise<Transfer[]> {
+  async drain(settle: () => Promise<unknown>, limitBytes = DEFAULT_QUEUE_BYTES): Promise<Transfer[]> {
     const { running } = this;
     const done: Transfer[] = [];
     for (await settle(); running.length > 0; await settle()) {

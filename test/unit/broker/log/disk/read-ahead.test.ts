@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { BACKLOG_BYTES_BESIDE_SYNCS } from '../../../../../src/broker/log/disk/bulk-queue.ts';
-import { KIB, MIB, read, volume } from './paced-volume.ts';
+import { BACKLOG_BYTES_BESIDE_SYNCS, KIB, MIB, read, volume } from './paced-volume.ts';
 
 /** Reads a cold file at `positions`, one read after the other. Returns the work of the volume. */
 async function costOf(positions: readonly number[], readBytes: number, hasSyncs = false) {

@@ -38,6 +38,7 @@ function cells(type: string, defaultText: string): string[] {
 const OWN_DYNAMIC_KEYS = [
   'log.compressed.batch.validation',
   'log.dirs.min.free.bytes',
+  'log.dirs.queue.bytes',
   'backup.restored.from',
   'backup.max.bytes.per.second',
   'odradek.mirror.max.bytes.per.second',
