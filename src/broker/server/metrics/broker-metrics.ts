@@ -18,6 +18,7 @@ import { deadLetterMetrics, shareGroupMetrics } from './share-group-metrics.ts';
 import { tierMetrics } from './tier-metrics.ts';
 import { topicStateMetrics } from './topic-state-metrics.ts';
 import { transactionMetrics } from './transaction-metrics.ts';
+import { volumeQueueMetrics } from './volume-queue-metrics.ts';
 
 /** Apache Kafka's numbers for the states of a broker. */
 const BrokerState = { STARTING: 1, RUNNING: 3, PENDING_CONTROLLED_SHUTDOWN: 6 } as const;
@@ -50,6 +51,7 @@ export class BrokerMetrics {
     registry.add(tierMetrics(broker));
     registry.add(mirrorMetrics(broker));
     registry.add(diskMetrics(broker));
+    registry.add(volumeQueueMetrics(broker.logManager));
     registry.add(corruptionMetrics(runtime.clock, logManager));
     registry.add(page => broker.recordChecks.write(page));
     registry.add(page => broker.clientTelemetry.write(page));

@@ -353,6 +353,7 @@ export class BrokerServer {
       highWatermarkCheckpointMs: config.long('replica.high.watermark.checkpoint.interval.ms'),
       retentionCheckMs: config.long('log.retention.check.interval.ms'),
       minFreeBytes: () => dynamicConfig.current.long('log.dirs.min.free.bytes'),
+      queueBytes: () => dynamicConfig.current.int('log.dirs.queue.bytes'),
       cordonedLogDirs: () => dynamicConfig.current.cordonedLogDirs,
       producerIdExpirationMs: () => dynamicConfig.current.int('producer.id.expiration.ms'),
       verifiesTransactions: () => dynamicConfig.current.boolean('transaction.partition.verification.enable'),

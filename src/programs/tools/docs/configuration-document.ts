@@ -43,7 +43,7 @@ export function configurationDocument(): string {
     '`max.connections`, `max.connection.creation.rate` and the keys of TLS and SASL can be set for one listener:',
     '`listener.name.<listener>.max.connections`. Other keys with this prefix have no effect, as in Apache Kafka.',
     '',
-    'Apache Kafka does not have `log.durability`, `log.dirs.min.free.bytes`, `batch.decompressed.max.bytes`,',
+    'Apache Kafka does not have `log.durability`, `log.dirs.min.free.bytes`, `log.dirs.queue.bytes`, `batch.decompressed.max.bytes`,',
     '`log.compressed.batch.validation`, `broker.crash.detection.enable`, `metrics.listener`, `bootstrap.listeners`, `quota.divisor`,',
     '`metrics.password`, `socket.request.max.entries`, `remote.log.storage.url`, the keys of the backup,',
     '`create.topic.policy` and `alter.config.policy`. The three keys of warm-up tasks have the names of KIP-1071;',
