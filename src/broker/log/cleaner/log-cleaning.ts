@@ -20,6 +20,7 @@ import type {
 } from './cleaner-steps.ts';
 import { CLEANER_TASK } from './cleaner-task.ts';
 import type { CleanerThrottle } from './cleaner-throttle.ts';
+import { CleaningPacer } from './cleaning-pacer.ts';
 import { type Horizons, joinHorizons } from './horizons.ts';
 import { LastBatches } from './last-batches.ts';
 import { OFFSET_MAP_ENTRY_BYTES, OffsetMap, type OffsetMapState } from './offset-map.ts';
@@ -102,6 +103,7 @@ export class LogCleaning {
   /** The configuration of the log when {@link range} was chosen. */
   private readonly startConfig: LogConfig;
   private readonly bufferBytes: number;
+  private readonly pacer: CleaningPacer;
   private bytesBefore = 0;
   private bytesAfter = 0;
   private recordsRead = 0;
@@ -122,6 +124,7 @@ export class LogCleaning {
     this.range = range;
     this.life = log.life;
     this.startConfig = log.config;
+    this.pacer = new CleaningPacer(log);
     this.bufferBytes = Math.max(BUFFER_BYTES_MIN, Math.min(share, BUFFER_BYTES_MAX));
   }
 
@@ -162,9 +165,10 @@ export class LogCleaning {
   /** Runs one step in a worker, then waits if the rate limit requires it. */
   private async step(input: CleanerStep): Promise<Exclude<CleanerStepResult, { kind: 'failed' }>> {
     const { runtime } = this.log.environment;
+    const startMs = runtime.clock.monotonicMs();
+    if ('source' in input) await this.pacer.load(input.source).finally(() => this.check());
     const changes = this.log.compaction.changesDone();
     if (changes !== undefined) await changes.then(() => this.check());
-    const startMs = runtime.clock.monotonicMs();
     const result = (await runtime.executor.run(CLEANER_TASK, input)) as CleanerStepResult;
     this.check();
     if (result.kind === 'failed') {
@@ -325,6 +329,9 @@ export class LogCleaning {
     this.removedEnd = 0;
     try {
       for (const segment of group) target = await this.copy(segment, tables, target);
+      await this.pacer.writtenBack();
+      // The fsync would not report a write that the write-back has found lost (S8).
+      this.check();
       await this.step({ kind: 'finish', target });
       if (this.removedEnd > 0) await log.removals.announce(this.removedEnd);
       manifest.hasGaps = true;
@@ -361,6 +368,8 @@ export class LogCleaning {
         logStartOffset: log.logStartOffset,
       });
       if (result.kind !== 'copy') throw new Error(`a step gave '${result.kind}'`);
+      await this.pacer.onCopied(target, result.target);
+      this.check();
       ({ target, sourceSum } = result);
       this.recordsRead += result.recordsRead;
       this.recordsKept += result.recordsKept;

@@ -68,6 +68,11 @@ export class DirectoryLanes implements Disk {
     return best?.lane ?? this.otherLane;
   }
 
+  /** See {@link isPacedAt}. */
+  isPacedAt(path: string): boolean {
+    return this.laneOf(path).pagingOn(this.disk) !== undefined;
+  }
+
   /** Stops watching for slow operations, so that no timer keeps the process alive. */
   close(): void {
     for (const { lane } of this.lanes) lane.close();
@@ -236,4 +241,9 @@ export function openFor(owner: FileOwner, disk: Disk, path: string, mode: OpenMo
 /** The state of `disk` at `path`. Only {@link DirectoryLanes} are ever slow. */
 export function diskStateAt(disk: Disk, path: string): DiskState {
   return disk instanceof DirectoryLanes ? disk.laneOf(path).stateAt(path) : FAST;
+}
+
+/** Whether the large transfers of the segments at `path` pass a `BulkQueue`. */
+export function isPacedAt(disk: Disk, path: string): boolean {
+  return disk instanceof DirectoryLanes && disk.isPacedAt(path);
 }

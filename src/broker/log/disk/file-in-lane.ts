@@ -1,7 +1,7 @@
 import { invariant } from '../../../common/base/assert.ts';
 import type { BatchSearch, CheckedRun } from '../../../common/runtime/checked-run.ts';
 import type { Disk, DiskError, DiskFile, OpenMode } from '../../../common/runtime/runtime.ts';
-import { LOG_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../format/log-file-names.ts';
+import { CLEANED_SUFFIX, LOG_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../format/log-file-names.ts';
 import type { BulkUser } from './bulk-queue.ts';
 import type { DeferredChange } from './deferred-changes.ts';
 import type { CachedFile, DescriptorCache } from './descriptor-cache.ts';
@@ -46,7 +46,7 @@ export class FileInLane implements DiskFile, CachedFile {
   private pins = 0;
   /** The error of every further use: the file is closed, could not be opened, or has lost a write. */
   private end: Error | undefined;
-  /** Only a .log has one, from its first descriptor on. */
+  /** Only a .log and the cleaner's copy of it have one, from their first descriptor on. */
   private pacer: FilePacer | undefined;
 
   constructor(cache: DescriptorCache, lane: DirectoryLane, path: string, mode: OpenMode, owner?: FileOwner) {
@@ -109,7 +109,8 @@ export class FileInLane implements DiskFile, CachedFile {
   private adopt(descriptor: DiskFile): DiskFile {
     this.descriptor = descriptor;
     if (this.mode !== 'read' && this.mode !== 'durable') this.mode = 'existing';
-    const paging = this.path.endsWith(LOG_SUFFIX) ? this.lane.pagingOn(this.cache.disk) : undefined;
+    const hasBatches = this.path.endsWith(LOG_SUFFIX) || this.path.endsWith(LOG_SUFFIX + CLEANED_SUFFIX);
+    const paging = hasBatches ? this.lane.pagingOn(this.cache.disk) : undefined;
     if (paging !== undefined) {
       paging.stopReadAhead(descriptor);
       this.pacer ??= new FilePacer(this, this.lane, paging);
@@ -292,6 +293,19 @@ export class FileInLane implements DiskFile, CachedFile {
   /** See {@link FilePacer.writeBack}. */
   writeBack(user: BulkUser): Promise<void> | undefined {
     return this.pacer?.writeBack(user);
+  }
+
+  /** See {@link FilePacer.writeBackRange}. Rejects if a deferred change has failed. */
+  writeBackRange(user: VolumeUser, start: number, end: number): Promise<void> {
+    return this.lane.afterChanges(this.path, async () => this.pacer?.writeBackRange(user, start, end));
+  }
+
+  /** See {@link FilePacer.load}. Rejects if a deferred change has failed. */
+  load(user: VolumeUser, position: number, length: number, aheadBytes: number): Promise<unknown> {
+    return this.lane.afterChanges(this.path, async () => {
+      const { descriptor } = this;
+      return descriptor && this.pacer?.load(user, descriptor, position, length, aheadBytes);
+    });
   }
 
   truncateSync(size: number): void {

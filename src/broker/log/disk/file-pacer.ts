@@ -96,6 +96,25 @@ export class FilePacer {
     return writingBack;
   }
 
+  /** As {@link writeBack}, for the bytes in [`start`, `end`) that another thread has written. */
+  writeBackRange(user: VolumeUser, start: number, end: number): Promise<void> | undefined {
+    this.dirtyFrom = start - (start % BORDER_BYTES);
+    this.writtenEnd = end;
+    return this.writeBack(user);
+  }
+
+  /** As {@link prepareRead}, for a range that another thread will read. Also begins to load `aheadBytes` more. */
+  load(
+    user: VolumeUser,
+    descriptor: DiskFile,
+    position: number,
+    length: number,
+    aheadBytes: number,
+  ): Promise<unknown> | undefined {
+    const [missing, end] = this.uncachedPart(descriptor, position, position + length + aheadBytes);
+    return this.loadRange(user, missing, position + length, end, this.lane.bulk.transferBytesOf(user));
+  }
+
   /**
    * Resolves when a read of this range will not wait for the volume; returns `undefined` if it will not now. Also begins
    * to load the bytes that follow. Never rejects: the read itself meets any error.
@@ -114,14 +133,19 @@ export class FilePacer {
     if (!crossesBorder && this.loadAt(position) === undefined) return undefined;
     const aheadBytes = Math.min(this.lane.bulk.sizeInBytes() / 2, 4 * length);
     const wantedEnd = readEnd + Math.max(AHEAD_BYTES_MIN, aheadBytes);
-    const missing = position + this.paging.cachedBytes(descriptor, position, wantedEnd - position);
-    const end = missing < wantedEnd ? Math.min(wantedEnd, descriptor.sizeSync()) : missing;
+    const [missing, end] = this.uncachedPart(descriptor, position, wantedEnd);
     if (missing >= end) return undefined;
     if (this.followsCachedBytes(descriptor, position))
       return this.loadRange(user, missing, readEnd, end, this.sequentialStep(user, length));
     if (isSmall) return undefined;
     const step = Math.min(PIECE_BYTES, this.lane.bulk.transferBytesOf(user));
     return this.loadRange(user, missing, readEnd, Math.min(end, readEnd + aheadBytes), step);
+  }
+
+  /** The part of [`start`, `end`) from the first byte that is not in the page cache, up to the end of the file. */
+  private uncachedPart(descriptor: DiskFile, start: number, end: number): [start: number, end: number] {
+    const missing = start + this.paging.cachedBytes(descriptor, start, end - start);
+    return [missing, missing < end ? Math.min(end, descriptor.sizeSync()) : missing];
   }
 
   private followsCachedBytes(descriptor: DiskFile, position: number): boolean {
