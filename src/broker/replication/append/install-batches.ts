@@ -14,6 +14,7 @@ import { startOfBatchAround } from '../../log/append/replicated-records.ts';
 import { isConsistent } from '../../log/segment/batch-scanner.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { Partition } from '../partition/partition.ts';
+import { isRestoring } from '../partition/restoring-log.ts';
 import { lacksRoom } from '../partition/write-gate.ts';
 
 const REPLICATION_TIMEOUT_MS = 10_000;
@@ -58,13 +59,18 @@ export async function installBatches(
   if ((mustSkip || firstOffset !== undefined) && lacksRoom(log)) log.disk.checkSpace();
   const followStart = () =>
     log.maybeIncrementLogStartOffset(min64(logStartOffset, log.highWatermark), 'the start of the original');
+  let writeBack: Promise<void> | undefined;
   const committed = new Promise<Offset>((resolve, reject) => {
     if (mustSkip) partition.startEmptyLogAt(start);
     // After a crash, a tiered log may have its old start again, and its followers would look for records in the tier.
     followStart();
     const appended = firstOffset === undefined ? undefined : log.appendAsFollower(records);
     const end = log.stagedEndOffset;
-    appended?.onWritten(error => error && reject(error));
+    appended?.onWritten(error => {
+      if (error !== undefined) reject(error);
+      // A restore has a backlog, and takes only the turns at the volume that the live traffic leaves.
+      else if (isRestoring(log)) writeBack = log.writes.writeBack();
+    });
     partition.awaitHighWatermark(end, leaderEpoch, error => (error ? reject(error) : resolve(end)));
   }).catch(error => {
     log.stopIfBroken(error);
@@ -73,6 +79,7 @@ export async function installBatches(
   const end = await within(timers, REPLICATION_TIMEOUT_MS, committed);
   if (end === undefined)
     throw new KafkaError(Errors.REQUEST_TIMED_OUT, `the followers of ${name} are behind`);
+  await writeBack;
   if (partition.leaderLog() === log) followStart();
   return end;
 }

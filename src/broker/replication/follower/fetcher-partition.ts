@@ -76,10 +76,11 @@ export class FetcherPartition {
   /**
    * Sets {@link catchesUp} after an answer. A replica leaves the backlog with the answer that brings it to the high
    * watermark, and so before the leader lets producers wait for it. Records arrive while it changes sides, so it
-   * returns only if its lag grows.
+   * returns only if its lag grows. A restore is a backlog on all replicas, and no producer waits for its topic.
    */
   chooseSide(isInSync: boolean): void {
-    if (isInSync || this.lag === 0) this.catchesUp = this.isReplacement;
+    if (isRestoring(this.log)) this.catchesUp = true;
+    else if (isInSync || this.lag === 0) this.catchesUp = this.isReplacement;
     else if (this.lag > this.leastLag) this.catchesUp = true;
     this.leastLag = isInSync ? 0 : Math.min(this.leastLag, this.lag);
   }
