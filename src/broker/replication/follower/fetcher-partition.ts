@@ -16,11 +16,11 @@ export type FetchedPartition = FetchResponse['responses'][number]['partitions'][
  * |----------|------------------------------------------------------------------------------------------------|
  * | fetching | it is in the fetcher's session, or in its next request                                          |
  * | waiting  | an error, the throttle, a truncation or unwritten appends:   it is left out until that is over  |
- * | removed  | another leader, epoch or fetcher, or no replica here any more: responses for it are dropped     |
+ * | removed  | it has no fetcher, as after another leader or epoch: responses for it are dropped               |
  */
 export type FetcherPartitionStatus = 'fetching' | 'waiting' | 'removed';
 
-/** A replica that follows a leader in one leader epoch. A new epoch makes a new one. */
+/** A replica that follows a leader in one leader epoch. A new epoch makes a new one; a change of sides does not. */
 export class FetcherPartition {
   readonly partition: Partition;
   /** The log that gets the records. */
@@ -52,25 +52,17 @@ export class FetcherPartition {
   private isUnclean = false;
   /** This leader has answered a fetch without a divergence: see {@link confirm}. */
   private isConfirmed = false;
-  /** The lowest {@link lag} since this state began; 0 if the replica was in step then, or in the ISR since. */
+  /** The lowest {@link lag} on the present side; 0 if the replica has begun in step, or was in the ISR since. */
   private leastLag: number;
 
-  /** `former` is the state in the fetcher that has handed the partition over. */
-  constructor(partition: Partition, log: UnifiedLog, catchesUp: boolean, former?: FetcherPartition) {
+  constructor(partition: Partition, log: UnifiedLog, catchesUp: boolean) {
     this.catchesUp = catchesUp;
     this.partition = partition;
     this.log = log;
     this.isReplacement = log !== partition.log;
     this.leaderId = partition.leaderId;
     this.leaderEpoch = partition.leaderEpoch;
-    this.leastLag = former === undefined && !catchesUp ? 0 : Number.POSITIVE_INFINITY;
-    if (former === undefined) return;
-    this.lag = former.lag;
-    this.contradictions = former.contradictions;
-    this.hasAppended = former.hasAppended;
-    this.hasStartedFromTier = former.hasStartedFromTier;
-    this.isUnclean = former.isUnclean;
-    this.isConfirmed = former.isConfirmed;
+    this.leastLag = catchesUp ? Number.POSITIVE_INFINITY : 0;
   }
 
   /**
@@ -83,6 +75,11 @@ export class FetcherPartition {
     else if (isInSync || this.lag === 0) this.catchesUp = this.isReplacement;
     else if (this.lag > this.leastLag) this.catchesUp = true;
     this.leastLag = isInSync ? 0 : Math.min(this.leastLag, this.lag);
+  }
+
+  /** Call it when the partition has left one side's fetcher for the other's. */
+  onSideChanged(): void {
+    this.leastLag = Number.POSITIVE_INFINITY;
   }
 
   get index(): number {

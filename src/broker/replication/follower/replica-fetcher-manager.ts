@@ -90,12 +90,7 @@ export class ReplicaFetcherManager {
     this.assign(partition, partition.log, wasLeader || present?.catchesUp === false);
   }
 
-  private assign(
-    partition: Partition,
-    log = partition.log,
-    isInStep = false,
-    former?: FetcherPartition,
-  ): void {
+  private assign(partition: Partition, log = partition.log, isInStep = false): void {
     const { leaderId } = partition;
     this.unassign(partition);
     if (
@@ -106,10 +101,19 @@ export class ReplicaFetcherManager {
       log === undefined
     )
       return;
-    const catchesUp = former?.catchesUp ?? !(isInStep || partition.isInSync(this.options.brokerId));
-    const state = new FetcherPartition(partition, log, catchesUp, former);
+    const catchesUp = !(isInStep || partition.isInSync(this.options.brokerId));
+    this.addToFetcher(new FetcherPartition(partition, log, catchesUp));
+  }
+
+  private handOver(state: FetcherPartition): void {
+    this.unassign(state.partition);
+    state.onSideChanged();
+    this.addToFetcher(state);
+  }
+
+  private addToFetcher(state: FetcherPartition): void {
     const fetcher = this.fetcherFor(state);
-    this.assignments.set(partition, { state, fetcher });
+    this.assignments.set(state.partition, { state, fetcher });
     fetcher.add(state);
   }
 
@@ -163,7 +167,7 @@ export class ReplicaFetcherManager {
         ...this.options,
         resyncs: this.resyncs,
         catchesUp,
-        handOver: state => this.assign(state.partition, state.log, false, state),
+        handOver: state => this.handOver(state),
         onSessionEnded: () => this.sweepLater(),
       });
       this.fetchers.set(key, fetcher);

@@ -296,10 +296,12 @@ export class ReplicaFetcher {
     this.saving.add(state);
     this.savingSinceMs = this.runtime.clock.monotonicMs();
     const { log } = state;
-    const isWanted = (): boolean => state.status !== 'removed';
+    // The partition may have moved to the other side's fetcher, and its status is then that fetcher's.
+    const isWanted = (): boolean => this.partitions.get(keyOf(state)) === state;
     const onSaved = (): void => {
       this.saving.delete(state);
-      if (isWanted() && state.savedStartOffset < log.logStartOffset) this.reportStart(state);
+      if (!isWanted()) return;
+      if (state.savedStartOffset < log.logStartOffset) this.reportStart(state);
       if (state.status === 'fetching') this.changed.add(state);
     };
     // After a failure the log is closed or offline, and is no longer fetched.

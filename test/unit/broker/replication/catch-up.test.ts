@@ -6,7 +6,7 @@ const [BACKLOG, LIVE] = [0, 1];
 const BATCHES = 20;
 
 /** Broker 2 follows broker 1, and gets one batch of a partition in each answer. */
-async function clusterOf(isr: readonly number[]) {
+async function clusterOf(isr: readonly number[], liveIsr: readonly number[] = [1, 2]) {
   const cluster = new TestCluster([1, 2], { lines: 'replica.fetch.max.bytes=1500' });
   const [leader, follower] = [cluster.broker(1), cluster.broker(2)];
   const requests: { partitions: number[]; sessionEpoch: number | undefined }[] = [];
@@ -16,7 +16,7 @@ async function clusterOf(isr: readonly number[]) {
     return false;
   };
   cluster.isLinked = () => false;
-  await cluster.start({ replicas: [1, 2], isr }, { replicas: [1, 2] });
+  await cluster.start({ replicas: [1, 2], isr }, { replicas: [1, 2], isr: liveIsr });
   const writeBacks: (() => void)[] = [];
   follower.log.writes.writeBack = () => new Promise(resolve => writeBacks.push(resolve));
   const writeBacklog = async (): Promise<void> => {
@@ -98,5 +98,33 @@ describe('a replica that catches up', () => {
     await cluster.run(2_000);
     expect(follower.log.logEndOffset).toBe(2 * BATCHES);
     expect(writeBacks).toEqual([]);
+  });
+
+  it('is not fetched by its former fetcher when a save of its log start ends after the move', async () => {
+    const { cluster, leader, follower, requests, writeBacks, writeBacklog, link, writeAllBack } =
+      await clusterOf([1], [1]);
+    const save = Promise.withResolvers<void>();
+    const { start } = follower.log;
+    const saveNow = start.saveLogStartOffset.bind(start);
+    let saves = 0;
+    start.saveLogStartOffset = isWanted => (saves++ === 0 ? save.promise : saveNow(isWanted));
+    follower.partition(LIVE).log!.writes.writeBack = follower.log.writes.writeBack;
+    await writeBacklog();
+    for (let count = 0; count < 3 * BATCHES; count++) leader.append(batch(1, 1_000), 1, LIVE);
+    await link();
+    leader.log.maybeIncrementLogStartOffset(1, 'a test');
+    while (cluster.partitions[BACKLOG]!.isr.length < 2) {
+      writeBacks.shift()!();
+      await cluster.run(50);
+    }
+    expect(saves).toBeGreaterThan(0);
+    requests.length = 0;
+    save.resolve();
+    for (const writeBack of writeBacks.splice(0)) writeBack();
+    await cluster.run(50);
+    expect(requests.map(({ partitions }) => partitions)).toContainEqual([LIVE]);
+    expect(requests.filter(({ partitions }) => partitions.length > 1)).toEqual([]);
+    await writeAllBack();
+    cluster.expectSameLogs(1, 2);
   });
 });
