@@ -1,3 +1,4 @@
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -9,6 +10,8 @@ import { odradek } from '../../support/processes/odradek-process.ts';
 import { runCommand, startCommand } from '../../support/processes/run-command.ts';
 import { CloudVolume, type FileSystem } from '../../support/volume/cloud-volume.ts';
 import { waitForLeaders } from '../../support/wire/serving-topics.ts';
+import { until } from '../../support/runner/until.ts';
+import { setConfig } from '../../support/wire/set-config.ts';
 
 /* These checks judge the queue of a volume, which decides the latency of live traffic, and no time. */
 
@@ -52,7 +55,7 @@ async function clusterOn(fileSystem: FileSystem, volumeCount = 1) {
         roles: ['broker'],
         launch,
         dataDirectory: logDirs[0]!,
-        properties: { 'log.dirs': logDirs.join() },
+        properties: { 'log.dirs': logDirs.join(), 'log.cleaner.backoff.ms': '200' },
       },
       { id: 2, roles: ['broker', 'controller'], launch },
     ],
@@ -78,7 +81,7 @@ async function clusterOn(fileSystem: FileSystem, volumeCount = 1) {
   };
   const countRecords = async (topic: string, ...args: string[]): Promise<number> =>
     (await kcat(['-C', '-t', topic, ...args, '-o', 'beginning', '-e', '-q', '-f', '.'])).stdout.length;
-  return { cluster, volumes, broker: cluster.node(1).process, moveTo, fillOld, fillWide, countRecords };
+  return { cluster, volumes, kcat, broker: cluster.node(1).process, moveTo, fillOld, fillWide, countRecords };
 }
 
 describe.for(['ext4', 'xfs'] as const)('on %s', { timeout: 300_000 }, fileSystem => {
@@ -126,6 +129,28 @@ describe.for(['ext4', 'xfs'] as const)('on %s', { timeout: 300_000 }, fileSystem
     await volumes[0]!.limit(undefined);
     expect(liveRecords).toBeGreaterThan(0);
     expect(await countRecords('old')).toBe(RECORDS + liveRecords);
+  });
+
+  test('the cleaner keeps the queue of the volume short', async () => {
+    const { cluster, volumes, kcat, broker, countRecords } = await clusterOn(fileSystem);
+    const volume = volumes[0]!;
+    const configs = { 'segment.bytes': `${BYTES / 2}` };
+    await createTopic(cluster, { name: 'keys', partitions: 1, assignments: [[1]], configs });
+    const lines = Array.from({ length: RECORDS + 100 }, (_, key) => `${key === 1 ? 0 : key}:${LINE}`);
+    await kcat(['-P', '-t', 'keys', '-K:'], lines.join(''));
+    const folder = join(broker.dataDirectory, 'keys-0');
+    await volume.forget([folder]);
+
+    await volume.limit(LIMITS);
+    await setConfig(cluster, 'TOPIC', 'keys', 'cleanup.policy', 'compact');
+    const isSwapped = () =>
+      readdirSync(folder).filter(name => /^\d+\.log.*\.deleted$/.test(name)).length >= 2;
+    await until('both closed segments to be replaced', isSwapped, { timeout: 120_000 });
+    const cleaning = await volume.limit(undefined);
+    expect(cleaning.readBytes).toBeGreaterThan(0.9 * BYTES);
+    expect(cleaning.writtenBytes).toBeGreaterThan(0.9 * BYTES);
+    expect(cleaning.peakBytes).toBeLessThan(QUEUE_BYTES_MAX);
+    expect(await countRecords('keys')).toBe(lines.length - 1);
   });
 
   test('a start with cold caches has several operations in the queue, and finds all records', async () => {
