@@ -94,6 +94,11 @@ export class BulkQueue {
     return this.backlog.next !== undefined;
   }
 
+  /** The number of transfers that wait for a turn of `user`. */
+  waitingFor(user: VolumeUser): number {
+    return this.backlog.countOf(user);
+  }
+
   /** With transfers of this size at least two run at a time, so the volume is not idle between them. */
   transferBytesOf(user: BulkUser): number {
     const bytes = Math.min(TRANSFER_BYTES_MAX, this.limitBytes(user === 'live') / 2);

@@ -18,6 +18,11 @@ const TRAIL_BYTES = 16 * 1024;
 const RECENT_BYTES = 256 * 1024;
 /** The next load of a sequential reader begins at least this far ahead of its read. */
 const AHEAD_BYTES_MIN = PIECE_BYTES;
+/**
+ * A user with so many waiting transfers is not treated as sequential. Otherwise one fetch of a few bytes from each of a
+ * thousand partitions would wait for a gigabyte.
+ */
+const WAITING_LOADS_MAX = 32;
 
 /** The bytes in [`start`, `end`) are on their way into the page cache. */
 interface Load {
@@ -135,7 +140,7 @@ export class FilePacer {
     const wantedEnd = readEnd + Math.max(AHEAD_BYTES_MIN, aheadBytes);
     const [missing, end] = this.uncachedPart(descriptor, position, wantedEnd);
     if (missing >= end) return undefined;
-    if (this.followsCachedBytes(descriptor, position))
+    if (this.lane.bulk.waitingFor(user) < WAITING_LOADS_MAX && this.followsCachedBytes(descriptor, position))
       return this.loadRange(user, missing, readEnd, end, this.sequentialStep(user, length));
     if (isSmall) return undefined;
     const step = Math.min(PIECE_BYTES, this.lane.bulk.transferBytesOf(user));

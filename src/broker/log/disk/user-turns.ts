@@ -20,6 +20,10 @@ export class UserTurns<Item> {
     return this.kinds.values().next().value?.values().next().value?.values().next().value;
   }
 
+  countOf({ kind, name }: VolumeUser): number {
+    return this.kinds.get(kind)?.get(name)?.size ?? 0;
+  }
+
   has(item: Item): boolean {
     return this.usersOf.has(item);
   }

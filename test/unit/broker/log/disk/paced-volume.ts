@@ -81,7 +81,9 @@ export function volume() {
   const lanes = new DirectoryLanes(runtime, ['/data']);
   const open = (name: string) => lanes.openSync(`/data/${name}.log`, 'write') as FileInLane;
   const oldFile = (name: string, bytes: number): FileInLane => {
-    runtime.disk.replaceFileSync(`/data/${name}.log`, Buffer.alloc(bytes));
+    const file = runtime.disk.openSync(`/data/${name}.log`, 'write');
+    file.writeSync([Buffer.alloc(bytes)], 0);
+    file.closeSync();
     return open(name);
   };
   const drain = (limitBytes?: number) => paging.drain(() => runtime.settle(), limitBytes);

@@ -64,3 +64,13 @@ test('small reads of cached records seldom look at the page cache', async () => 
   for (const position of every(KIB, MIB)) await read(file, position, KIB);
   expect(paging.looks).toBe(32);
 });
+
+test('one round of small reads in many files waits for a bounded read-ahead', async () => {
+  const { paging, oldFile, drain } = volume();
+  const files = Array.from({ length: 100 }, (_, index) => oldFile(`${index}`, 64 * KIB));
+  for (const { path } of files) paging.cache(path, 0, 28 * KIB);
+  const reads = Promise.all(files.map(file => read(file, 28 * KIB, 8 * KIB)));
+  // Two start at once.
+  expect(await drain()).toHaveLength(2 + 32);
+  expect(await reads).toEqual(files.map(() => 8 * KIB));
+});
