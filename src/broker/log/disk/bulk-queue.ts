@@ -4,8 +4,8 @@ import { UserTurns } from './user-turns.ts';
 import type { BacklogKind, VolumeUser } from './volume-user.ts';
 
 /**
- * `live` stands for the write-back of records that have arrived anyway. All other transfers form the *backlog*: reads of
- * old records, and the write-back of copies. Their callers wait, so the backlog takes only what the live traffic leaves.
+ * `live` stands for the write-back of records that have arrived anyway. All other transfers form the *backlog*: reads
+ * of old records, and the write-back of copies. Their callers wait, so it takes only what the live traffic leaves.
  */
 export type BulkUser = 'live' | VolumeUser;
 

@@ -12,7 +12,7 @@ export const PIECE_BYTES = 512 * 1024;
  * multiple of this size, as a sequential reader does regularly.
  */
 const BULK_READ_BYTES_MIN = 32 * 1024;
-/** A read is sequential if this many bytes in front of it are in the page cache. That needs no state for each reader. */
+/** A read is sequential if this many bytes in front of it are in the page cache. That needs no table of readers. */
 const TRAIL_BYTES = 16 * 1024;
 /** The bytes that a file has just received are taken to be in the page cache. */
 const RECENT_BYTES = 256 * 1024;
@@ -166,7 +166,7 @@ export class FilePacer {
     return isLone && step < PIECE_BYTES ? 2 * step : step;
   }
 
-  /** Loads [`start`, `end`) in aligned transfers of `step` bytes. Resolves when the bytes below `neededEnd` are there. */
+  /** Loads [`start`, `end`) in aligned transfers of `step` bytes. Resolves when it has reached `neededEnd`. */
   private loadRange(
     user: VolumeUser,
     start: number,

@@ -4,9 +4,9 @@ import type { BacklogKind, VolumeUser } from './volume-user.ts';
 const TURNS: Readonly<Record<BacklogKind, number>> = { urgent: 3, consumer: 1, copy: 1, upkeep: 1 };
 
 /**
- * Orders waiting items. The kinds take turns, so that no number of consumers keeps a copy from its share. The users of a
- * kind take turns too, and the items of one user keep their order. An item that several users wait for gets the first
- * turn that any of them has.
+ * Orders waiting items. The kinds take turns, so that no number of consumers keeps a copy from its share. The users
+ * of a kind take turns too, and the items of one user keep their order. An item that several users wait for gets the
+ * first turn that any of them has.
  */
 export class UserTurns<Item> {
   /** The first kind and its first user have the turn. No map or set in here is empty. */
