@@ -1,4 +1,4 @@
-/** What one request weighs beside its bytes, so that a client which floods a broker with empty requests is kept too. */
+/** The weight of a request beside its bytes, so that a client which floods a broker with empty requests is kept too. */
 const REQUEST_BYTES = 100;
 
 /** The traffic of one client, user or topic since it got its row. Callers add to the counts. */

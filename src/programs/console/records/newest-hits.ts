@@ -2,7 +2,7 @@ import type { SearchHit } from '../../search/search-events.ts';
 import { memoryOf } from '../../search/tally.ts';
 
 export const LIVE_HITS_MAX = 200;
-/** Of very large records fewer are kept, but at least one. */
+/** The limit on the memory of the kept hits. One hit is always kept. */
 const BYTES_MAX = 16 * 1024 * 1024;
 
 /** The hits of a live view that wait to be sent. If too many come, the newest are kept and the others are counted. */

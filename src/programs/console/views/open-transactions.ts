@@ -81,7 +81,7 @@ export async function waitsOf(
   });
 }
 
-/** The same for all partitions of one transaction. A producer may have a live one beside one that hangs. */
+/** A key that all partitions of one transaction share. A producer may have a live one beside one that hangs. */
 export function identityOf({
   kind,
   producer,
