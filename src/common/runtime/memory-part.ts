@@ -31,9 +31,15 @@ export class ElasticPart implements MemoryPart {
     this.capBytes = capBytes;
   }
 
-  /** Asks each other part for its use. A use below {@link floorBytes} and {@link capBytes} needs no such look. */
+  /** Asks each other part for its use. */
   get limitBytes(): number {
     return Math.min(this.capBytes, Math.max(this.floorBytes, this.leftByOthers()));
+  }
+
+  /** Returns {@link limitBytes}, or a lower bound of it above `bytes`, which costs no look at the other parts. */
+  limitFor(bytes: number): number {
+    const leastBytes = Math.min(this.capBytes, this.floorBytes) / this.takeoverFactor;
+    return bytes < leastBytes ? leastBytes : this.limitBytes;
   }
 
   protected leftByOthers(): number {

@@ -55,16 +55,16 @@ export class ResponseBudget {
 
   /** Reads from disk do not count here: they end by themselves, so no connection is closed for them. */
   get isScarce(): boolean {
-    return this.unsentBytes > (this.limitBytes * 7) / 8;
+    return this.exceeds(this.unsentBytes / (7 / 8));
   }
 
   /** Whether unfinished reads hold so much that the rest must be left to the disks that are not slow. */
   get isHeldByReads(): boolean {
-    return this.bytes - this.unsentBytes > (this.limitBytes * 3) / 4;
+    return this.exceeds((this.bytes - this.unsentBytes) / (3 / 4));
   }
 
   get isFull(): boolean {
-    return this.bytes >= this.limitBytes;
+    return this.bytes >= this.part.limitFor(this.bytes);
   }
 
   /** Planned reads do not count here: if they did, each could be refused for the others, again and again. */
@@ -83,6 +83,10 @@ export class ResponseBudget {
     await earlier;
     while (this.isFull && this.largeApis.size > 0) await new Promise<void>(wake => this.wait(wake));
     return resolve;
+  }
+
+  private exceeds(bytes: number): boolean {
+    return bytes > this.part.limitFor(bytes);
   }
 
   take(bytes: number): void {
