@@ -58,7 +58,7 @@ export class Plan {
   /** Invalid values, and entries that could not be compared. */
   readonly problems: FileProblem[] = [];
   readonly notes: string[] = [];
-  private readonly prunes: boolean;
+  readonly prunes: boolean;
 
   constructor(prunes: boolean) {
     this.prunes = prunes;

@@ -19,6 +19,7 @@ import { recordLossOf } from '../../diagnosis/record-loss.ts';
 import { someOf } from '../../diagnosis/some-of.ts';
 import type { ClusterState, ExistingTopic } from '../cluster-state.ts';
 import type { DesiredState, DesiredTopic } from '../desired-state.ts';
+import type { Place } from '../file-problem.ts';
 import { matchesAny } from '../ownership.ts';
 import { controllerOf, isSameValue, settingsOf } from '../topic-settings.ts';
 import { type Detail, differences, type Plan, type Risk } from './change.ts';
@@ -74,7 +75,7 @@ export async function planTopics(
   }
   if (controlled.length > 0)
     plan.notes.push(`Topics of a mirror or a running restore are left as they are: ${someOf(controlled)}.`);
-  await Promise.all([findHiddenTopics(client, plan), findOldRecords(client, ageLimits)]);
+  await Promise.all([findHiddenTopics(client, desired, plan), findOldRecords(client, ageLimits)]);
 }
 
 function unreadable(topic: string): string {
@@ -198,14 +199,25 @@ async function readDefaults(
   return defaults;
 }
 
-/** The list of topics lacks those that the caller may not describe, so a topic that seems missing may exist. */
-async function findHiddenTopics(client: ClusterClient, plan: Plan): Promise<void> {
-  const missing = new Map(plan.changesOf('create-topic').map(({ name, place }) => [name, place]));
-  if (missing.size === 0) return;
-  for (const { name, errorCode } of (await client.metadata('describe topics', [...missing.keys()])).topics) {
+/**
+ * The list of topics lacks those that the caller may not describe. So a topic that seems missing may exist, and
+ * an owned one may be unseen. Only a right on a whole prefix covers a random name with that prefix.
+ */
+async function findHiddenTopics(client: ClusterClient, { owns }: DesiredState, plan: Plan): Promise<void> {
+  const random = client.runtime.random.bytes(8).toString('hex');
+  const doubts = new Map<string, { what: string; place: Place | undefined }>();
+  for (const pattern of plan.prunes ? owns.topics : [])
+    doubts.set(pattern.replace('*', random), {
+      what: `list all topics that match ${pattern}`,
+      place: undefined,
+    });
+  for (const { name, place } of plan.changesOf('create-topic'))
+    doubts.set(name, { what: `tell whether topic ${name} exists`, place });
+  if (doubts.size === 0) return;
+  for (const { name, errorCode } of (await client.metadata('describe topics', [...doubts.keys()])).topics) {
     if (errorCode !== Errors.TOPIC_AUTHORIZATION_FAILED) continue;
-    const { message } = new RefusedError(errorCode, `tell whether topic ${name} exists`, undefined);
-    plan.problems.push({ place: missing.get(name!), message });
+    const { what, place } = doubts.get(name!)!;
+    plan.problems.push({ place, message: new RefusedError(errorCode, what, undefined).message });
   }
 }
 

@@ -32,6 +32,8 @@ export interface ClusterOptions {
 export interface ChosenCluster extends NamedCluster {
   /** A line that names the cluster, if its address was neither typed nor is the default. */
   readonly clusterNotice?: string | undefined;
+  /** The login was chosen for this command, but the cluster was not. */
+  readonly isLoginApart?: boolean;
 }
 
 /**
@@ -47,7 +49,12 @@ export function chooseCluster(context: ToolContext, given: ClusterOptions): Chos
     return { bootstrapServer: given.bootstrapServer, commandConfig };
   if (given.context === undefined && ODRADEK_BOOTSTRAP_SERVER) {
     const clusterNotice = `Cluster: ${ODRADEK_BOOTSTRAP_SERVER} (from ODRADEK_BOOTSTRAP_SERVER)`;
-    return { bootstrapServer: ODRADEK_BOOTSTRAP_SERVER, commandConfig, clusterNotice };
+    return {
+      bootstrapServer: ODRADEK_BOOTSTRAP_SERVER,
+      commandConfig,
+      clusterNotice,
+      isLoginApart: given.commandConfig !== undefined,
+    };
   }
   const contexts = readContexts(context);
   const name = given.context ?? (ODRADEK_CONTEXT || contexts.current);
@@ -62,6 +69,7 @@ export function chooseCluster(context: ToolContext, given: ClusterOptions): Chos
     bootstrapServer,
     commandConfig: login,
     contextName: isWhole ? name : undefined,
+    isLoginApart: given.context === undefined && login !== named.commandConfig,
     clusterNotice: `Context: ${name} (${bootstrapServer}${otherLogin})`,
   };
 }

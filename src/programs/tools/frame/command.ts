@@ -6,6 +6,7 @@ import type {
   ParserConfigurationOptions,
   PositionalOptions,
 } from 'yargs';
+import { withAdviceReminder } from './advice-reminder.ts';
 import { ADMIN_OPTIONS, type ChosenCluster, type ClusterOptions, chooseCluster } from './cluster-choice.ts';
 import type { ToolContext } from './tool-context.ts';
 
@@ -52,8 +53,12 @@ export function command<const O extends OptionTable, const P extends PositionalT
   if (definition.options['bootstrap-server'] !== ADMIN_OPTIONS['bootstrap-server']) return declared;
   return {
     ...declared,
-    run: async (context, args: CommandArguments<O, P> & ClusterOptions, exit) =>
-      definition.run(context, { ...args, ...chooseCluster(context, args) }, exit),
+    async run(context, args: CommandArguments<O, P> & ClusterOptions, exit) {
+      const chosen = chooseCluster(context, args);
+      return await withAdviceReminder(context, chosen, own =>
+        definition.run(own, { ...args, ...chosen }, exit),
+      );
+    },
   };
 }
 

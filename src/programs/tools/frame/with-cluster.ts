@@ -1,5 +1,6 @@
 import { silentLogger } from '../../../common/base/logger.ts';
 import {
+  addressKey,
   ConnectionRefusedError,
   type HostAndPort,
 } from '../../../common/client/connection/network-client.ts';
@@ -41,7 +42,7 @@ export interface ClusterAddress {
 /** Throws {@link ToolError} if an address or the file is wrong. */
 export async function clusterAddress(
   context: ToolContext,
-  { bootstrapServer, commandConfig, properties = new Map() }: AdminArguments,
+  { bootstrapServer, commandConfig, isLoginApart, properties = new Map() }: AdminArguments,
 ): Promise<ClusterAddress> {
   const parsed = parseBootstrapServers(bootstrapServer);
   if (!parsed.ok) throw new ToolError(`--bootstrap-server: ${parsed.problem}`);
@@ -53,6 +54,7 @@ export async function clusterAddress(
   const fromFile = commandConfig === undefined ? [] : readProperties(context, commandConfig);
   const origin = commandConfig ?? 'the properties';
   const all = resolvedProperties(context, origin, new Map([...fromFile, ...properties]));
+  if (isLoginApart) refuseOtherCluster(origin, all, bootstrap);
   const security = connectionSecurity(context, origin, all, { isCommand: true });
   const unused = context.kafkaScript === undefined ? unusedByConnections(all, security) : [];
   if (unused.length > 0)
@@ -60,6 +62,21 @@ export async function clusterAddress(
       `Warning: ${unused.join(', ')} ${unused.length === 1 ? 'has' : 'have'} no effect in this tool.`,
     );
   return { bootstrap, security, properties: all };
+}
+
+/** A file that names other brokers may be meant for another cluster, so the current one must not get its login. */
+export function refuseOtherCluster(
+  file: string,
+  properties: ReadonlyMap<string, string>,
+  bootstrap: readonly HostAndPort[],
+): void {
+  const named = parseBootstrapServers(properties.get('bootstrap.servers') ?? '');
+  const chosen = bootstrap.map(addressKey);
+  if (!named.ok || named.value.some(each => chosen.includes(addressKey(each)))) return;
+  throw new ToolError(
+    `${file} has bootstrap.servers=${named.value.map(addressKey).join()}, but the current cluster is at ${chosen.join()}. ` +
+      'Name the cluster with -b or --context',
+  );
 }
 
 /**

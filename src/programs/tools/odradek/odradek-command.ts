@@ -2,7 +2,7 @@ import yargs, { type Argv } from 'yargs';
 import { contextOf, NOUNS, VERBS } from './nouns.ts';
 import { withArgumentFiles } from '../../nodes/format/format-arguments.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
-import type { Command, Exit } from '../frame/command.ts';
+import { type Command, camelCase, type Exit } from '../frame/command.ts';
 import type { Noun } from '../frame/program.ts';
 
 /**
@@ -16,10 +16,11 @@ export async function runOdradek(
   exit: Exit,
 ): Promise<void> {
   const readsFiles = NOUNS.get(args[0] ?? '')?.readsArgumentFiles === true;
-  const program = yargs(readsFiles ? withArgumentFiles(context, args) : [...args])
+  const words = readsFiles ? withArgumentFiles(context, args) : [...args];
+  const program = yargs(words)
     .scriptName('odradek')
     .usage('$0 <command>\n\nA broker server that speaks the protocol of Apache Kafka.');
-  declareCommands(program, context, exit);
+  declareCommands(program, words, context, exit);
   await program
     .version(version)
     .alias('help', 'h')
@@ -32,8 +33,9 @@ export async function runOdradek(
 }
 
 /** Declares all commands to yargs. Each one is loaded when the arguments name it. */
-function declareCommands(program: Argv, context: ToolContext, exit: Exit): void {
+function declareCommands(program: Argv, words: readonly string[], context: ToolContext, exit: Exit): void {
   const run = async (noun: Noun | undefined, command: Command, parsed: unknown): Promise<void> => {
+    refuseValuesOfFlags(command, words);
     const outcome = await command.run(contextOf(noun, context), parsed as never, exit);
     if (outcome !== 'running') exit(outcome);
   };
@@ -61,6 +63,18 @@ function declareCommands(program: Argv, context: ToolContext, exit: Exit): void 
       async args => declareOptions(args, await load()),
       async parsed => run(undefined, await load(), parsed),
     );
+  }
+}
+
+/** yargs takes any value but `true` for false, so `--dry-run=1` would make the change. */
+function refuseValuesOfFlags({ options }: Command, words: readonly string[]): void {
+  const flags = Object.entries(options)
+    .filter(([, { type }]) => type === 'boolean')
+    .flatMap(([name, { alias = [] }]) => [name, camelCase(name), alias].flat());
+  for (const word of words.includes('--') ? words.slice(0, words.indexOf('--')) : words) {
+    const [, option, name = '', value = ''] = /^(--?([^=]+))=(.*)$/s.exec(word) ?? [];
+    if (flags.includes(name) && !['true', 'false'].includes(value))
+      throw new ToolError(`${word}: write ${option} alone, or give it the value true or false`);
   }
 }
 

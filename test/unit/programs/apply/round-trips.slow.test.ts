@@ -89,7 +89,7 @@ test('50 topics with their users, ACLs and quotas take as many round trips in a 
     prune: await apply(stateOf(0, 0, 0), 6 * count + Math.ceil(count / 10)),
   });
   const ofOne = await lifeOf(1);
-  expect(ofOne).toEqual({ create: 10, change: 6, repeat: 2, export: 2, prune: 10 });
+  expect(ofOne).toEqual({ create: 10, change: 7, repeat: 3, export: 2, prune: 11 });
   expect(await lifeOf(50)).toEqual(ofOne);
 });
 

@@ -3,7 +3,7 @@ import { parsePublicUrl, TrustedProxies } from '../../../console/reverse-proxy.t
 import { readProperties, resolvedProperties } from '../../frame/command-config.ts';
 import { streamsOf } from '../../frame/process-streams.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { ADMIN_OPTIONS, type AdminArguments } from '../../frame/with-cluster.ts';
+import { ADMIN_OPTIONS, type AdminArguments, refuseOtherCluster } from '../../frame/with-cluster.ts';
 import { BESIDE_VARIABLE } from './beside-variable.ts';
 import { consoleTls } from './console-access.ts';
 
@@ -50,13 +50,15 @@ export function readServerOptions(context: ToolContext, args: ServerArguments) {
   }
   const bootstrap = parseBootstrapServers(args.bootstrapServer);
   if (!bootstrap.ok) throw new ToolError(`--bootstrap-server: ${bootstrap.problem}`);
+  const properties =
+    commandConfig === undefined
+      ? new Map<string, string>(JSON.parse(context.environment[BESIDE_VARIABLE] ?? '[]'))
+      : resolvedProperties(context, commandConfig, readProperties(context, commandConfig));
+  if (args.isLoginApart) refuseOtherCluster(commandConfig!, properties, bootstrap.value);
   if (args.clusterNotice !== undefined) context.complain(args.clusterNotice);
   return {
     origin: commandConfig ?? "the broker's listener",
-    properties:
-      commandConfig === undefined
-        ? new Map<string, string>(JSON.parse(context.environment[BESIDE_VARIABLE] ?? '[]'))
-        : resolvedProperties(context, commandConfig, readProperties(context, commandConfig)),
+    properties,
     tls: consoleTls(context, args),
     runtime: context.runtime,
     publicUrl: args.publicUrl === undefined ? undefined : parsePublicUrl(args.publicUrl),

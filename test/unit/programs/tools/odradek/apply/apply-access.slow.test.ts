@@ -192,6 +192,9 @@ test('a login with few rights is told what it cannot see or do, and nothing is c
     '--prune --allow-data-loss',
   );
   expect(pruning.stderr).toContain('cannot delete topic seen.read');
+  const owning = await folder.apply({ owns: { topics: ['unseen.*'] }, topics: [] }, '--prune');
+  expect(owning.stderr).toContain('cannot list all topics that match unseen.*: TOPIC_AUTHORIZATION_FAILED');
+  expect((await folder.run('diff state.yaml')).exitCode).toBe(1);
   const exported = await folder.run('export --json');
   expect(exported.exitCode).toBe(2);
   expect(JSON.parse(exported.stdout)).toEqual({

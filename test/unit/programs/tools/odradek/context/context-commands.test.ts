@@ -142,3 +142,31 @@ test('adding a context again says what has changed, and warns of a file that wor
   expect(stderr).toContain('needs absolute paths');
   expect((await odradek('context add x -b a:1 --command-config absent')).stderr).toContain('no such file');
 });
+
+test('advice without a cluster is followed by a reminder, if it would go to another one', async () => {
+  await odradek('context add other -b other:1');
+  await addProd();
+  const reminder =
+    'Add --context prod to the commands that are named above. Without that they go to other:1.\n';
+  expect((await odradek('topic describe absent --context prod')).stderr).toContain(`there are.\n${reminder}`);
+  const direct = `-b ${site.broker.bootstrap}`;
+  await odradek(`topic create reminded ${direct}`);
+  expect((await odradek(`topic create reminded -p 9 --if-not-exists ${direct}`)).stderr).toContain(
+    `Add ${direct} to`,
+  );
+  expect((await odradek('topic describe reminded --context prod')).stderr).toBe('');
+  await odradek('context use prod');
+  expect((await odradek('topic describe absent --context prod')).stderr).not.toContain('named above');
+});
+
+test('the current cluster does not get the login of a file that names other brokers', async () => {
+  await addProd();
+  const lines = loginLines('PLAIN', 'shop', 'shop-secret');
+  site.file('elsewhere', [...lines, 'bootstrap.servers=elsewhere:9092']);
+  site.file('here', [...lines, `bootstrap.servers=elsewhere:9092,${site.secured}`]);
+  expect((await odradek('topic list --command-config elsewhere')).stderr).toContain(
+    'elsewhere has bootstrap.servers=elsewhere:9092, but the current cluster is at',
+  );
+  expect((await odradek('topic list --command-config elsewhere --context prod')).exitCode).toBe(0);
+  expect((await odradek('topic list --command-config here')).exitCode).toBe(0);
+});
