@@ -157,7 +157,7 @@ const destination = object<{ topic: string; partition?: number }>({
 export const resend = object<Resend>({
   changeId,
   topic: topicName,
-  records: list(object<Resend['records'][number]>({ partition, offset }), 1, 100),
+  records: list(object<Resend['records'][number]>({ partition, offset, isFirst: optional(flag) }), 1, 100),
   to: optional((value, name) => (value === 'origin' ? value : destination(value, name))),
 });
 

@@ -212,17 +212,62 @@ describe("if the console loses a broker's answer", () => {
     expect((await other.json()).records).toMatchObject(Array(5).fill({ to: 'stalled', isWritten: false }));
   });
 
-  test('for a long time, a reset does not set back a group that has moved on since', async () => {
-    await previewStepForward('restless');
+  test.each([
+    ['has moved on since', 70],
+    ['is where it was before the reset', 30],
+  ])('for a long time, a reset is not repeated on a group that %s', async (_, offset) => {
+    const group = `restless-${offset}`;
+    await previewStepForward(group);
     const answerAgain = loseAllAnswers('OffsetCommit');
     await tab.button('Reset the offsets').click();
     await tab.sees('The change may have taken effect');
     answerAgain();
-    await commit('restless', 70);
+    await commit(group, offset);
     await tab.button('Reset the offsets').click();
-    await tab.sees('The first attempt may have taken effect, but something else has changed since');
-    expect(await offsetOf('restless')).toBe(70);
+    await tab.sees('The first attempt may have taken effect, and others may have made changes since');
+    expect(await offsetOf(group)).toBe(offset);
   });
+
+  test('for a long time, the deletion of a user spares a new user of that name', async () => {
+    const api = await ConsoleClient.open(served.link());
+    await odradek('user', 'create', 'pay', '--generate');
+    const { preview } = await api.call('POST /api/preview', { action: 'delete-user', user: 'pay' });
+    const answerAgain = loseAllAnswers('AlterUserScramCredentials');
+    expect(await api.problem('POST /api/apply', { preview })).toMatchObject({ unsettled: true });
+    answerAgain();
+    await odradek('user', 'create', 'pay', '--generate');
+    expect(await api.problem('POST /api/apply', { preview })).toMatchObject({ code: 'stale-preview' });
+    expect(await odradek('user', 'list')).toContain('pay');
+  });
+});
+
+test('letters that another tab has sent since the dialog was opened are not sent again', async () => {
+  await makeTopic(client, 'twins');
+  await filled('twins-dlq', 3, () => 'twins');
+  await openReplay('twins-dlq', 'Send 3 again');
+  await expect.poll(() => tab.button('Send').isEnabled()).toBe(true);
+  const data = { topic: 'twins-dlq', records: [{ partition: 0, offset: '1' }], to: 'origin' };
+  expect((await tab.page.request.post(`${tab.origin}/api/resend`, { data })).ok()).toBe(true);
+  await tab.button('Send').click();
+  await tab.sees('Some of these records have been sent meanwhile');
+  expect(await endOf('twins')).toBe(1);
+  await openReplay('twins-dlq', 'Send 3 again');
+  await tab.sees('Send 2 records again');
+  expect(await tab.rows('Destinations').innerText()).toMatch(/\b2\b/);
+});
+
+test('a form that was edited after a lost answer warns before it makes a second change', async () => {
+  await typeRecord('edited', 'once');
+  await loseAnswer(tab, '/api/produce');
+  await tab.button('Produce').click();
+  await tab.sees('does not answer');
+  await tab.field('Partition').fill('0');
+  await tab.button('Produce').click();
+  await tab.sees('you have edited the form since');
+  await tab.field('Partition').fill('');
+  await tab.button('Produce').click();
+  await told(tab, 'Wrote the record to edited');
+  expect(await endOf('edited')).toBe(1);
 });
 
 test('letters that were sent are marked and left out, also after the page is loaded anew', async () => {

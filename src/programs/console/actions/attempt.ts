@@ -7,6 +7,8 @@ export class Attempt {
   readonly mayPause: boolean;
   /** Set as soon as the cluster may have changed. From then on a failure is final, and the work never begins anew. */
   mayHaveEffect = false;
+  /** Whether the change has had to wait for a further request. */
+  hasPaused = false;
   private outcome: Promise<unknown> | undefined;
   private interruption = Promise.withResolvers<never>();
   private resumption: PromiseWithResolvers<void> | undefined;
@@ -39,6 +41,7 @@ export class Attempt {
       'The change may have taken effect. Check that the brokers run, and try again: nothing is done twice.';
     Object.assign(error.problem, problem, { advice, unsettled: true });
     this.mayHaveEffect = true;
+    this.hasPaused = true;
     this.interruption.reject(error);
     this.resumption ??= Promise.withResolvers();
     return this.resumption.promise;

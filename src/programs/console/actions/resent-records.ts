@@ -13,6 +13,10 @@ export class ResentRecords {
     return [...this.records.values()].filter(each => each.topicId === topicId).map(({ record }) => record);
   }
 
+  has(topicId: string, source: Source): boolean {
+    return this.records.has(keyOf(topicId, source));
+  }
+
   /** A record that is known to be written stays so. */
   note(topicId: string, record: ResentRecord): void {
     const key = keyOf(topicId, record);

@@ -12,6 +12,11 @@ export interface Step<Result = unknown> {
   isDone?(): Promise<boolean>;
   /** The error that a broker gives if the client has lost the first answer, and has sent the request again. */
   readonly errorOfRepeat?: number;
+  /**
+   * The request may be sent again after a pause, because it is bound to a topic's id. Users, ACLs and offsets have no
+   * version, so they can look as before although the first attempt was made, and somebody has changed them back since.
+   */
+  readonly isRepeatable?: boolean;
 }
 
 /**
@@ -44,15 +49,19 @@ export async function takeStep<Result>(
 
 async function takeAgain<Result>(step: Step<Result>): Promise<Result | undefined> {
   if (await step.isDone?.()) return undefined;
+  if (!step.isRepeatable) throw unknownOutcome();
   await step.check?.().catch((error: unknown) => {
-    if (!(error instanceof ProblemError)) throw error;
-    throw new ProblemError(
-      'stale-preview',
-      'The first attempt may have taken effect, but something else has changed since. Nothing more has been done.',
-      'Look at the present state before you make the change anew.',
-    );
+    throw error instanceof ProblemError ? unknownOutcome() : error;
   });
   return await step.run();
+}
+
+function unknownOutcome(): ProblemError {
+  return new ProblemError(
+    'stale-preview',
+    'The first attempt may have taken effect, and others may have made changes since. Nothing more has been done.',
+    'Look at the present state before you make the change anew. If a password was lost, give the user a new one.',
+  );
 }
 
 /** A step of a change that has several. `what` completes "Done:". */
@@ -67,6 +76,8 @@ export async function takeSteps(
   steps: readonly NamedStep[],
 ): Promise<void> {
   for (const [index, step] of steps.entries()) {
+    // The checks of the later steps were made before the pause.
+    if (attempt.hasPaused && !step.isRepeatable) throw unknownOutcome();
     const error = await orRefusal(takeStep(session, attempt, step));
     if (!(error instanceof KafkaError)) continue;
     if (steps.length === 1) throw error;

@@ -120,6 +120,7 @@ export async function planTopicDeletion(session: UserSession, name: string): Pro
         check: () => checkSameTopic(session, topic),
         run: () => deleteTopicById(session.client, topic),
         errorOfRepeat: Errors.UNKNOWN_TOPIC_ID,
+        isRepeatable: true,
         isDone: async () => (await topicIfAny(session, name))?.id !== topic.id,
       });
       return `Deleted topic ${name}.`;
@@ -162,7 +163,11 @@ export async function planTopicEmptying(session: UserSession, name: string): Pro
     command: session.suggest('odradek topic empty', [name], { execute: true }),
     async apply(attempt) {
       const check = (): Promise<void> => checkSameTopic(session, topic);
-      return (await takeStep(session, attempt, { check, run: () => emptyTopic(session.client, plan) }))!;
+      return (await takeStep(session, attempt, {
+        check,
+        run: () => emptyTopic(session.client, plan),
+        isRepeatable: true,
+      }))!;
     },
   };
 }
@@ -214,6 +219,7 @@ export async function planTopicChange(session: UserSession, request: ChangeOf<'a
     check,
     run: () => createPartitions(client, [{ name, count: partitions }]),
     errorOfRepeat: Errors.INVALID_PARTITIONS,
+    isRepeatable: true,
     isDone: async () => (await topicIfAny(session, name))?.partitions.length === partitions,
   };
   return {

@@ -125,8 +125,21 @@ export async function resendRecords(
   const { id } = await topicNamed(session, topic);
   const way = to === undefined ? 'same' : to === 'origin' ? to : 'other';
   const marks = records.map(
-    (place, index): ResentRecord => ({ ...place, way, to: outgoing[index]!.topic, isWritten: false }),
+    ({ partition, offset }, index): ResentRecord => ({
+      partition,
+      offset,
+      way,
+      to: outgoing[index]!.topic,
+      isWritten: false,
+    }),
   );
+  if (marks.some((mark, index) => records[index]!.isFirst && session.resent.has(id, mark))) {
+    throw new ProblemError(
+      'stale-preview',
+      'Some of these records have been sent meanwhile, perhaps in another tab. This request has sent none.',
+      'Close the dialog, and open it again to see which are left.',
+    );
+  }
   return await writeRecords(session, attempt, outgoing, (index, state) => {
     const mark = marks[index]!;
     if (state === 'refused') session.resent.withdraw(id, mark);

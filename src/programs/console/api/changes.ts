@@ -100,8 +100,8 @@ export interface Produce extends Repeatable {
 /** Writes the key, value and headers of records again, byte for byte, with the present time. */
 export interface Resend extends Repeatable {
   topic: string;
-  /** At most 100. */
-  records: { partition: number; offset: Long }[];
+  /** At most 100. The request fails with `stale-preview` if the session has sent a record that `isFirst` this way. */
+  records: { partition: number; offset: Long; isFirst?: boolean }[];
   /** `origin`: each dead letter goes back to its origin. Default: the same topic and partition. */
   to?: 'origin' | { topic: string; partition?: number };
 }

@@ -95,5 +95,10 @@ export function notChecked(message: string, next: string, rest?: readonly string
 
 export function worstFirst(problems: Iterable<Problem>): Problem[] {
   const kinds = Object.keys(PROBLEM_KINDS);
-  return [...problems].sort((a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind));
+  const sorted = [...problems].sort((a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind));
+  if (!sorted.some(({ kind }) => kind === 'no-quorum')) return sorted;
+  // Without a quorum the state of the partitions is out of date, so nothing shows that clients are served.
+  const doubtful = (effect: string): string =>
+    effect.replace(/^Clients are served/, 'With a quorum, clients are served');
+  return sorted.map(each => ({ ...each, effect: doubtful(each.effect) }));
 }

@@ -68,6 +68,7 @@ export function useEarlierSends(topic: string, way: string, known: EarlierSends 
   };
   return {
     state,
+    isMarked: (record: Chosen): boolean => markOf(record) !== undefined,
     leavesOut(record: Chosen): boolean {
       const kind = kindOf(record);
       return kind !== undefined && !state.repeated.includes(kind);

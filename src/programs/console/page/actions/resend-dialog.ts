@@ -43,7 +43,7 @@ interface Progress {
 /** Sends `records` in parts, until `goesOn` says no after a part. A refused record does not hold up the others. */
 async function sendInParts(
   records: readonly Chosen[],
-  to: Resend['to'],
+  { to, isMarked }: { to: Resend['to']; isMarked: (record: Chosen) => boolean },
   { sent, refused, sender }: Progress,
   goesOn: () => boolean,
 ): Promise<void> {
@@ -59,7 +59,9 @@ async function sendInParts(
   addEventListener('beforeunload', askBeforeLeaving);
   try {
     while (rest.length > 0 && goesOn()) {
-      const part = rest.slice(0, PART_RECORDS).map(({ partition, offset }) => ({ partition, offset }));
+      const part = rest
+        .slice(0, PART_RECORDS)
+        .map(each => ({ partition: each.partition, offset: each.offset, isFirst: !isMarked(each) }));
       await sender
         .send('POST /api/resend', { topic: rest[0]!.topic, records: part, ...(to && { to }) })
         .then(note, (error: unknown) => {
@@ -118,10 +120,15 @@ export function ResendDialog({ records: given, gaps = [], stopped }: ResendProps
     if (untried.length === 0) refused.clear();
     setInterruption(undefined);
     setSending(true);
-    const error = await sendInParts(untried.length > 0 ? untried : pending, to, progress, () => {
-      setProgress({ sent, refused, sender });
-      return isOpen();
-    }).catch((thrown: unknown) => thrown);
+    const error = await sendInParts(
+      untried.length > 0 ? untried : pending,
+      { to, isMarked: earlier.isMarked },
+      progress,
+      () => {
+        setProgress({ sent, refused, sender });
+        return isOpen();
+      },
+    ).catch((thrown: unknown) => thrown);
     setSending(false);
     if (sent.size === total) return finish(writtenMessage([...sent.values()]));
     const problem = error === undefined ? undefined : problemOf(error);
@@ -142,7 +149,10 @@ export function ResendDialog({ records: given, gaps = [], stopped }: ResendProps
     setLeftOut(leftOut.includes(route) ? leftOut.filter(each => each !== route) : [...leftOut, route]);
   const strays = given.length - letters.length;
   const back = place === 'origin' && [
-    routeTable(letters, { leftOut, toggle, isFixed }),
+    routeTable(
+      letters.filter(each => !earlier.leavesOut(each)),
+      { leftOut, toggle, isFixed },
+    ),
     muted(
       'Whoever writes a dead letter chooses its origin. The headers that describe the failure are not sent.',
     ),
