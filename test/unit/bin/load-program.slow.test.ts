@@ -99,12 +99,14 @@ test('a command runs with the code that its last run has compiled', async () => 
   expect(await run()).toEqual(CACHED);
 });
 
-test("a program runs without V8's fast API calls, which can abort the process", async () => {
+test("the command runs without V8's fast API calls, which can abort the process", async () => {
   const tag = "require('node:v8').cachedDataVersionTag()";
-  writeFileSync(join(program, 'part.cjs'), `exports.speak = () => console.log(String(${tag}));\n`);
+  const probe = join(root, 'probe.cjs');
+  writeFileSync(probe, `process.on('exit', () => require('node:fs').writeSync(2, String(${tag})));\n`);
   const tagWith = async (...flags: string[]) =>
     (await runCommand(process.execPath, [...flags, '--print', `String(${tag})`])).stdout.trim();
-  const { output } = await run();
+  const command = ['--require', probe, builtFile('programs/tools/odradek.js'), '--version'];
+  const { stderr: output } = await runCommand(process.execPath, command);
   expect(output).toBe(await tagWith('--no-turbo-fast-api-calls'));
   expect(output).not.toBe(await tagWith());
 });
