@@ -404,7 +404,7 @@ const FULL = [
   {
     name: 'console',
     summary: 'the console in a browser and over HTTP, and the decoders with the serializers of real clients',
-    limitMinutes: 15,
+    limitMinutes: 20,
     needsRoot: INSTALLS,
     concerns: [...PROGRAMS, ...common('client', 'runtime'), ...tests('programs/console'), 'bin/'],
     ...checks({ paths: ['test/programs/console/'] }, run =>

@@ -27,5 +27,9 @@ export async function holdAnswer({ page }: Tab, path: string): Promise<() => voi
 
 /** Waits for the message of the last action. */
 export async function told({ page }: Tab, text: string): Promise<void> {
-  await page.locator('.toast').getByText(text).waitFor({ state: 'attached' });
+  try {
+    await page.locator('.toast').getByText(text).waitFor({ state: 'attached' });
+  } catch (cause) {
+    throw new Error(`No message "${text}". The page shows:\n${await page.innerText('body')}`, { cause });
+  }
 }

@@ -34,7 +34,9 @@ export async function growCluster(context: ToolContext, args: GrowArguments): Pr
       const topics = (await listTopics(client)).filter(({ partitions }) =>
         partitions.some(({ replicas, isr }) => replicas.length < factor || isr.length < factor),
       );
-      const raised = topics.filter(({ partitions }) => partitions.every(({ isr }) => isr.length <= factor));
+      const raised = topics.filter(({ partitions }) =>
+        partitions.every(({ replicas }) => replicas.length <= factor),
+      );
       const names = raised.map(({ name }) => name);
       if (names.length > 0) await alterReplicas(context, client, names, factor, args);
     };
