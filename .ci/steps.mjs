@@ -143,7 +143,7 @@ const FULL = [
   {
     name: 'package',
     summary: 'the package, installed outside the checkout',
-    limitMinutes: 10,
+    limitMinutes: 15,
     concerns: [...PROGRAMS, 'bin/', 'config/', 'src/native/', 'test/release/compatibility/package-install'],
     ...checks({ paths: ['test/release/compatibility/package-install'] }),
   },

@@ -20,7 +20,7 @@ import { type Rights, clusterOperations } from './rights.ts';
 type MetadataRights = Rights<'Describe Topic' | 'Create Topic' | 'Create Cluster' | 'Describe Cluster'>;
 type TopicResponse = NonNullable<Input<typeof MetadataResponse>['topics']>[number];
 
-/** An answer with this many partitions is made and encoded over several turns. */
+/** An answer with this many partitions or refused topics is made and encoded over several turns. */
 const LARGE_ANSWER_PARTITIONS = 2_000;
 const TOPIC_ENTRY = entryMessageOf(MetadataResponse, 'topics');
 
@@ -52,7 +52,7 @@ export const metadata = defineHandler({
       const next = topics.next();
       if (next.done === true) return { ...answer, topics: first };
       first.push(next.value);
-      partitions += next.value.partitions?.length ?? 0;
+      partitions += next.value.partitions?.length ?? 1;
     }
     const encoded = encodeList(broker.runtime, TOPIC_ENTRY, apiVersion, chained(first, topics));
     return encoded.then(list => ({ ...answer, topics: list as never }));
