@@ -162,14 +162,19 @@ export interface DiskLock {
 
 /**
  * Controls when the bytes of open files move between the page cache and the volume. It changes no content. A file may
- * be closed while a transfer runs. A transfer does nothing if the process lacks a descriptor for it.
+ * be closed while a transfer runs. A write-back does nothing if the process lacks a descriptor for it.
  */
 export interface Paging {
   /** From now on the kernel reads no more of this open file than it is asked for. */
   stopReadAhead(file: DiskFile): void;
-  /** The number of bytes of the range that are in the page cache, up to the first one that is not. */
+  /**
+   * The number of bytes of the range that are in the page cache, up to the first one that is not. Bytes that the volume
+   * is reading may count already.
+   */
   cachedBytes(file: DiskFile, position: number, length: number): number;
-  /** Reads the range into the page cache, and nothing beyond it. Never rejects. */
+  /** The time of the last change of the file, by any program. Throws {@link DiskError}. */
+  changedMs(file: DiskFile): number;
+  /** Reads the range into the page cache, and after {@link stopReadAhead} nothing beyond it. Never rejects. */
   load(file: DiskFile, position: number, length: number): Promise<void>;
   /**
    * Resolves when the changed pages of the range have been written to the volume. That does not make them durable.

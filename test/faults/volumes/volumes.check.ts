@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -151,6 +152,16 @@ describe.for(['ext4', 'xfs'] as const)('on %s', { timeout: 300_000 }, fileSystem
     expect(cleaning.writtenBytes).toBeGreaterThan(0.9 * BYTES);
     expect(cleaning.peakBytes).toBeLessThan(QUEUE_BYTES_MAX);
     expect(await countRecords('keys')).toBe(lines.length - 1);
+  });
+
+  test('a batch that another program has changed since its last fetch is not sent', async () => {
+    const { cluster, kcat, broker, countRecords } = await clusterOn(fileSystem);
+    await createTopic(cluster, { name: 'old', partitions: 1, assignments: [[1]] });
+    await kcat(PRODUCE_OLD, LINE.repeat(RECORDS / 10));
+    expect(await countRecords('old')).toBe(RECORDS / 10);
+    await using segment = await open(join(broker.dataDirectory, 'old-0', `${'0'.repeat(20)}.log`), 'r+');
+    await segment.write('changed', 3 * MB);
+    await expect(countRecords('old', '-X', 'check.crcs=true')).rejects.toThrow('Broker: Invalid message');
   });
 
   test('a start with cold caches has several operations in the queue, and finds all records', async () => {

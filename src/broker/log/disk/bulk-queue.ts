@@ -5,7 +5,7 @@ import type { BacklogKind, VolumeUser } from './volume-user.ts';
 
 /**
  * `live` stands for the write-back of records that have arrived anyway. All other transfers form the *backlog*: reads
- * of old records, and the write-back of copies. Their callers wait, so it takes only what the live traffic leaves.
+ * of old records, and the write-back of copies. Their callers wait, so the live traffic goes first.
  */
 export type BulkUser = 'live' | VolumeUser;
 
@@ -15,8 +15,8 @@ const BACKLOG_SHARE_BESIDE_SYNCS = 1 / 4;
 export const BORDER_BYTES = 64 * 1024;
 /** A large queue runs more transfers instead of larger ones, since a reader waits for a whole transfer. */
 const TRANSFER_BYTES_MAX = 4 * 1024 * 1024;
-/** While both wait, the backlog gets one transfer after this many live ones. */
-const LIVE_TURNS = 3;
+/** While both wait, the backlog gets this many bytes for each live one: two fifths of the volume. */
+const BACKLOG_PER_LIVE_BYTE = 2 / 3;
 
 export interface BulkTransfer {
   readonly done: Promise<void>;
@@ -49,6 +49,8 @@ interface Waiting {
 export class BulkQueue {
   /** Whether clients wait for syncs of this directory. */
   hasSyncs: () => boolean = () => false;
+  /** The size of the journal's latest write. Small appends can fill the volume too, and do not pass this queue. */
+  commitBytes = 0;
   /** Returns the current `log.dirs.queue.bytes`. */
   sizeInBytes: () => number = () => DEFAULT_QUEUE_BYTES;
   readonly counts: Readonly<Record<'live' | BacklogKind, BulkCounts>> = {
@@ -62,7 +64,8 @@ export class BulkQueue {
   private readonly live: Waiting[] = [];
   private readonly backlog = new UserTurns<Waiting>();
   private runningBytes = 0;
-  private liveTurns = 0;
+  /** The bytes that the backlog may start before the next live transfer. */
+  private owedBytes = 0;
 
   constructor(clock: Clock) {
     this.clock = clock;
@@ -112,14 +115,20 @@ export class BulkQueue {
   private startNext(): void {
     const { live, backlog } = this;
     for (;;) {
-      const isLive = !this.hasBacklog || (live.length > 0 && this.liveTurns < LIVE_TURNS);
+      const isShared = live.length > 0 && this.hasBacklog;
+      const isLive = isShared ? this.owedBytes <= 0 : live.length > 0;
       const next = isLive ? live[0] : backlog.next;
-      if (next === undefined) return;
-      if (this.runningBytes > 0 && this.runningBytes + next.bytes > this.limitBytes(isLive)) return;
+      if (next === undefined || !this.hasRoomFor(next.bytes, isLive)) return;
       (isLive ? live : backlog).shift();
-      this.liveTurns = isLive ? this.liveTurns + 1 : 0;
+      this.owedBytes = isShared ? this.owedBytes + next.bytes * (isLive ? BACKLOG_PER_LIVE_BYTE : -1) : 0;
       this.start(next);
     }
+  }
+
+  private hasRoomFor(bytes: number, isLive: boolean): boolean {
+    // Commits take their part of the backlog's room, rounded to whole transfers.
+    const commits = !isLive && this.hasSyncs() ? Math.round(this.commitBytes / bytes) : 0;
+    return this.runningBytes === 0 || this.runningBytes + (1 + commits) * bytes <= this.limitBytes(isLive);
   }
 
   private start({ bytes, counts, sinceMs, start }: Waiting): void {

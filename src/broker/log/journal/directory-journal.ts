@@ -222,6 +222,7 @@ export class DirectoryJournal {
       const frame = { sequence, firstNeeded, entries: bytes.subarray(start, taken.at(-1)!.end) };
       const hasRecords = taken.some(entry => entry.hasRecords);
       if (hasRecords) this.purgeLater();
+      this.dir.lane.bulk.commitBytes = frame.entries.length;
       await parts.write(frameHeader(this.id, frame), frame.entries, hasRecords);
       this.sequence++;
       return this.dir.isOffline ? 0 : taken.length;

@@ -12,11 +12,17 @@ const scratch = { bytes: Buffer.alloc(0) };
 
 const descriptorOf = (file: DiskFile): number => (file as NodeDiskFile).fd;
 
+/** If the owner closes the file meanwhile, the read fails, or it reads another file in vain. */
+async function load(file: DiskFile, position: number, length: number): Promise<void> {
+  if (scratch.bytes.length < length) scratch.bytes = Buffer.allocUnsafeSlow(length);
+  await read(descriptorOf(file), scratch.bytes, 0, length, position).catch(() => {});
+}
+
 /**
- * A transfer has a descriptor of its own, because the owner may close the file meanwhile, and a wait for a write-back
+ * A write-back has a descriptor of its own, because the owner may close the file meanwhile, and the wait
  * would take an error away from the owner's fsync. Opening an open file again needs no disk.
  */
-async function withDescriptor(file: DiskFile, transfer: (fd: number) => Promise<unknown>): Promise<void> {
+async function writeBack(file: DiskFile, position: number, length: number): Promise<void> {
   let fd: number;
   try {
     fd = fs.openSync(`/proc/self/fd/${descriptorOf(file)}`, 'r');
@@ -25,7 +31,7 @@ async function withDescriptor(file: DiskFile, transfer: (fd: number) => Promise<
     return;
   }
   try {
-    await transfer(fd);
+    await pageCache.writeBack(fd, position, length);
   } finally {
     // The last close of a removed file frees its blocks, which takes time.
     fs.close(fd, () => {});
@@ -35,14 +41,9 @@ async function withDescriptor(file: DiskFile, transfer: (fd: number) => Promise<
 const NODE_PAGING: Paging = {
   stopReadAhead: file => pageCache.stopReadAhead(descriptorOf(file)),
   cachedBytes: (file, position, length) => pageCache.cachedBytes(descriptorOf(file), position, length),
-  load: (file, position, length) =>
-    withDescriptor(file, fd => {
-      if (scratch.bytes.length < length) scratch.bytes = Buffer.allocUnsafeSlow(length);
-      pageCache.stopReadAhead(fd);
-      return read(fd, scratch.bytes, 0, length, position);
-    }).catch(() => {}),
-  writeBack: (file, position, length) =>
-    withDescriptor(file, fd => pageCache.writeBack(fd, position, length)),
+  changedMs: file => fs.fstatSync(descriptorOf(file)).ctimeMs,
+  load,
+  writeBack,
 };
 
 /** See `Disk.pagingAt`. Other file systems may have a cache of their own, as ZFS does, or a server to ask. */

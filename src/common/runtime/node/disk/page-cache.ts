@@ -4,11 +4,13 @@ import { getSystemErrorName } from 'node:util';
 import { loadKoffi } from '../koffi.ts';
 
 /*
- * Calls of Linux that Node lacks: `sendfile` gives the pages of a file to a socket without a copy, `mincore` says
- * whether a page is still in memory, and `sync_file_range` writes pages back. They are reached through `koffi`,
- * which is loaded at the first use. On other systems callers read and write the bytes.
+ * Calls of Linux that Node lacks: `sendfile` gives the pages of a file to a socket without a copy, `cachestat` and
+ * `mincore` say whether pages are still in memory, and `sync_file_range` writes pages back. They are reached through
+ * `koffi`, which is loaded at the first use. On other systems callers read and write the bytes.
  */
 
+/** Linux has `cachestat` since 6.5, with this number on all processors. The C library has no function for it. */
+const SYS_CACHESTAT = 451;
 const PROT_READ = 1;
 const MAP_SHARED = 1;
 const MAP_FAILED = -1;
@@ -27,6 +29,13 @@ type Address = number | bigint;
 interface SystemCalls {
   readonly pageBytes: number;
   mmap(hint: 0, length: number, protection: number, flags: number, file: number, position: number): Address;
+  syscall(
+    call: typeof SYS_CACHESTAT,
+    file: number,
+    range: BigInt64Array,
+    counts: BigInt64Array,
+    flags: 0,
+  ): number;
   mincore(address: Address, length: number, pages: Uint8Array): number;
   fadvise(file: number, position: number, length: number, advice: number): number;
   munmap(address: Address, length: number): number;
@@ -52,6 +61,7 @@ function loadSystemCalls(): SystemCalls | null {
   return {
     pageBytes: library.func<() => number>('int getpagesize()')(),
     mmap: library.func('intptr_t mmap(intptr_t, size_t, int, int, int, int64_t)'),
+    syscall: library.func('long syscall(long, long, void *, void *, long)'),
     mincore: library.func('int mincore(intptr_t, size_t, void *)'),
     fadvise: library.func('int posix_fadvise(int, int64_t, int64_t, int)'),
     munmap: library.func('int munmap(intptr_t, size_t)'),
@@ -66,6 +76,9 @@ class PageCache {
   /** `undefined` before the first use; `null` if the calls are not available. */
   private calls: SystemCalls | null | undefined;
   private readonly sendPosition = new BigInt64Array(1);
+  private readonly range = new BigInt64Array(2);
+  /** The first count is that of the cached pages. */
+  private readonly counts = new BigInt64Array(5);
 
   get canSend(): boolean {
     return this.load() !== null;
@@ -95,8 +108,17 @@ class PageCache {
   cachedBytes(file: number, position: number, length: number): number {
     const { pageBytes } = this.calls!;
     const before = position % pageBytes;
+    if (this.countCached(file, position, length) === Math.ceil((before + length) / pageBytes)) return length;
     const missing = cachedPages(this.calls!, file, position - before, before + length)?.indexOf(0) ?? -1;
     return missing < 0 ? length : Math.max(0, missing * pageBytes - before);
+  }
+
+  /** The number of pages, or -1 if the kernel does not tell. Much cheaper than {@link cachedPages}. */
+  private countCached(file: number, position: number, length: number): number {
+    const { range, counts } = this;
+    range[0] = BigInt(position);
+    range[1] = BigInt(length);
+    return this.calls!.syscall(SYS_CACHESTAT, file, range, counts, 0) === 0 ? Number(counts[0]) : -1;
   }
 
   /** See `Paging.writeBack`. */

@@ -33,3 +33,33 @@ test('a queue counts the transfers of each kind, and their waits', async () => {
   expect(consumer).toEqual({ waitingBytes: 0, startedBytes: MIB, startedTransfers: 2, waitedMs: 60 });
   expect(copy.startedTransfers).toBe(0);
 });
+
+test.for([false, true])(
+  'a full queue gives the backlog two fifths of the bytes (syncs: %s)',
+  async hasSyncs => {
+    const { lane, open, drain } = volume();
+    lane.bulk.hasSyncs = () => hasSyncs;
+    const copy = open('copy');
+    copy.writeSync([Buffer.alloc(MIB)], 0);
+    open('live').writeSync([Buffer.alloc(17 * MIB)], 0);
+    void copy.writeBackRange({ kind: 'copy', name: '' }, 0, 32 * MIB);
+    const transfers = await drain();
+    const shared = transfers.slice(2, transfers.findLastIndex(({ path }) => path.includes('live')) + 1);
+    const copied = shared
+      .filter(({ path }) => path.includes('copy'))
+      .reduce((sum, { length }) => sum + length, 0);
+    expect(copied / (copied + 15 * MIB)).toBeCloseTo(0.4, 1);
+  },
+);
+
+test.for([
+  [4 * KIB, 2],
+  [200 * KIB, 1],
+  [4 * MIB, 1],
+] as const)('beside commits of %i bytes the backlog runs %i transfers', async ([commitBytes, count]) => {
+  const { runtime, running, lane, oldFile } = volume();
+  Object.assign(lane.bulk, { commitBytes, hasSyncs: () => true });
+  void read(oldFile('old', 2 * MIB), 0, MIB);
+  await runtime.settle();
+  expect(running).toHaveLength(count);
+});

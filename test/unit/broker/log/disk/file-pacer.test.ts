@@ -42,13 +42,13 @@ describe('write-back', () => {
     ]);
   });
 
-  test('of live records goes first, and leaves a copy each fourth turn', async () => {
+  test('of live records goes first, and leaves a copy two of five turns', async () => {
     const { open, drain } = volume();
     const copies = ['c1', 'c2'].map(open);
     for (const copy of copies) copy.writeSync([Buffer.alloc(MIB)], 0);
     open('live').writeSync([Buffer.alloc(8 * MIB)], 0);
     const waits = copies.map(copy => copy.writeBack(COPY));
-    expect((await drain()).map(({ path }) => path[6]).join('')).toBe('lllclllcll');
+    expect((await drain()).map(({ path }) => path[6]).join('')).toBe('lllclcllll');
     await Promise.all(waits);
   });
 
