@@ -121,8 +121,16 @@ function csvLine({ record, key, value }: SearchHit): string {
 }
 
 /**
+ * A spreadsheet that splits at semicolons or tabs ignores the quotes, so a cell can also begin behind one of those, or
+ * behind a line end. The groups are that separator, and the cell up to the next one.
+ */
+const INNER_CELL = /([;\t\r\n][\s\p{Cc}"]*)([^;\t\r\n]*)/gu;
+/** With any sign but `=`, a cell is harmless unless it calls a function, or names a program or another file. */
+const HARMFUL = /^[=\uff1d]|^[+\-@\uff0b\uff0d\uff20].*[(|!\uff08]/su;
+
+/**
  * Quotes a cell (RFC 4180). An apostrophe before it keeps a spreadsheet from running text as a formula, and from
- * changing the digits of a number. Nothing inside a value is changed.
+ * changing the digits of a number. Inside a value only a {@link HARMFUL} cell gets one.
  */
 export function csvCell(text: string): string {
   if (/^-?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(text)) {
@@ -130,5 +138,8 @@ export function csvCell(text: string): string {
     return `"${isKept ? '' : "'"}${text}"`;
   }
   const isFormula = /^[\s\p{Cc}]*[=+\-@\uff1d\uff0b\uff0d\uff20]/u.test(text);
-  return `"${isFormula ? "'" : ''}${text.replaceAll('"', '""')}"`;
+  const guarded = text.replace(INNER_CELL, (whole, separator: string, cell: string) =>
+    HARMFUL.test(cell) ? `${separator}'${cell}` : whole,
+  );
+  return `"${isFormula ? "'" : ''}${guarded.replaceAll('"', '""')}"`;
 }
