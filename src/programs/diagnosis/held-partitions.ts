@@ -1,7 +1,7 @@
 import type { Offset } from '../../common/base/int64.ts';
 import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
 import { LATEST, offsetsAt } from '../../common/client/cluster/list-offsets.ts';
-import { partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
+import { keyOf, partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
 import { addressKey, type HostAndPort } from '../../common/client/connection/network-client.ts';
 import { KafkaError } from '../../common/protocol/errors.ts';
 import { orRefusal } from './refusals.ts';
@@ -95,8 +95,4 @@ async function lookUp(
     const answer = found.get(keyOf(place));
     return answer instanceof KafkaError ? undefined : answer?.offset;
   };
-}
-
-function keyOf({ topic, partition }: TopicPartition): string {
-  return partitionKey(topic, partition);
 }

@@ -4,7 +4,7 @@ import type { ClusterClient } from '../../common/client/cluster/cluster-client.t
 import { fetchFrom, type PartitionAnswer } from '../../common/client/cluster/fetch.ts';
 import type { Position } from '../../common/client/cluster/list-offsets.ts';
 import { TopicLeaders } from '../../common/client/cluster/topic-leaders.ts';
-import { partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
+import { keyOf, partitionKey } from '../../common/client/cluster/topic-partition.ts';
 import type { HostAndPort } from '../../common/client/connection/network-client.ts';
 import { BatchFilter, type FetchedPartition } from '../../common/client/consumer/fetched-records.ts';
 import { Errors } from '../../common/protocol/errors.ts';
@@ -256,8 +256,4 @@ function* batchesOf(bytes: Buffer): Generator<RecordBatch> {
 
 function lengthOf({ offset, end }: Unread): number {
   return diff64(end, offset);
-}
-
-function keyOf({ topic, partition }: TopicPartition): string {
-  return partitionKey(topic, partition);
 }

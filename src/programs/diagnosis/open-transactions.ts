@@ -13,7 +13,7 @@ import {
   producersAt,
 } from '../../common/client/admin/transactions.ts';
 import { TopicLeaders } from '../../common/client/cluster/topic-leaders.ts';
-import { partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
+import { keyOf, partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
 import { mirrorsOf } from './copies.ts';
 import { askLeaders, type Brokers, type LedPartition } from './held-partitions.ts';
 import { orRefusal } from './refusals.ts';
@@ -186,7 +186,3 @@ const ABSENT: ReadonlySet<number> = new Set([
   Errors.UNKNOWN_TOPIC_OR_PARTITION,
   Errors.TRANSACTIONAL_ID_NOT_FOUND,
 ]);
-
-function keyOf({ topic, partition }: TopicPartition): string {
-  return partitionKey(topic, partition);
-}

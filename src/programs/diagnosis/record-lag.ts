@@ -1,7 +1,7 @@
 import { type Int64, max64, min64, type Offset, sub64 } from '../../common/base/int64.ts';
 import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
 import { EARLIEST, listOffsets } from '../../common/client/cluster/list-offsets.ts';
-import { partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
+import { keyOf, partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
 import { KafkaError } from '../../common/protocol/errors.ts';
 import { counted } from './counted.ts';
 import { findMarkers } from './markers.ts';
@@ -90,8 +90,4 @@ export function noteOnMarkers(progress: readonly Progress[]): string | false {
 /** Whether the group has, or may have, records left to read in the partition. */
 export function mayLag({ lag, uncommitted }: Progress): boolean {
   return (lag ?? uncommitted ?? 1) > 0;
-}
-
-function keyOf({ topic, partition }: TopicPartition): string {
-  return partitionKey(topic, partition);
 }

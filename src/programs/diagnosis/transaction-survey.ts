@@ -1,5 +1,5 @@
 import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
-import { partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
+import { keyOf, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
 import { errorName, Errors } from '../../common/protocol/errors.ts';
 import { type Brokers, findHeld, type HeldPartition, heldSince, ledBy } from './held-partitions.ts';
 import { type HangingTransaction, type OpenTransaction, openTransactionsIn } from './open-transactions.ts';
@@ -70,8 +70,4 @@ export function doubtTexts(doubts: readonly Doubt[]): string[] {
 /** The doubts that deserve a warning. A login with few rights can judge no transaction, and most end in a moment. */
 export function lateDoubtTexts({ doubts }: TransactionSurvey): string[] {
   return doubtTexts(doubts.filter(({ isLate }) => isLate));
-}
-
-function keyOf({ topic, partition }: TopicPartition): string {
-  return partitionKey(topic, partition);
 }

@@ -9,13 +9,12 @@ import {
 import { describeTopics } from '../../../common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import type { Position } from '../../../common/client/cluster/list-offsets.ts';
-import { comparePartitions } from '../../../common/client/cluster/topic-partition.ts';
+import { comparePartitions, keyOf } from '../../../common/client/cluster/topic-partition.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { findAborted, type Unread } from '../../diagnosis/markers.ts';
 import { checkMirroredReset, mirroredDeletionWarnings } from '../../diagnosis/mirrored-groups.ts';
 import { partitionsNamed } from '../../diagnosis/partition-name.ts';
 import { withRecordLags } from '../../diagnosis/record-lag.ts';
-import { keyOf } from '../views/group-lag.ts';
 import { describeAnyGroup } from '../views/groups.ts';
 import { wrong } from '../input.ts';
 import { counted, ifGiven, orRefusal, ProblemError } from '../problem.ts';

@@ -5,7 +5,7 @@ import type { Attempt } from './attempt.ts';
 import { type NamedStep, takeSteps } from './step.ts';
 
 /** A change that has been worked out, and not made yet. */
-export interface Plan extends Omit<Preview, 'preview' | 'changeCount'> {
+export interface Plan extends Omit<Preview, 'preview'> {
   /** Makes the change, and resolves to a sentence about it. Rejects with `stale-preview` if its basis has changed. */
   apply(attempt: Attempt): Promise<string | Omit<Done, 'command'>>;
 }

@@ -21,7 +21,7 @@ export async function previewChange(session: UserSession, change: Change): Promi
     return { ...(typeof done === 'string' ? { message: done } : done), command: shown.command };
   };
   session.previews.set(preview, run, CHANGE_MS);
-  return { ...shown, preview, changeCount: shown.changes.length };
+  return { ...shown, preview };
 }
 
 export function applyPreview(

@@ -158,7 +158,6 @@ export interface Preview {
   warnings: string[];
   /** `to` is `null` for a removal. A removed setting has the default that will apply as `fallback`, if that is known. */
   changes: { subject: string; from: string | null; to: string | null; fallback?: string }[];
-  changeCount: number;
   /** The `odradek` command that does the same. A change of rights has a line for each step, and may have none. */
   command: string;
 }

@@ -4,7 +4,7 @@ import { shareOffsets } from '../../../common/client/admin/share-groups.ts';
 import { type ClusterClient, RefusedError } from '../../../common/client/cluster/cluster-client.ts';
 import { committedOffsets } from '../../../common/client/cluster/group-offsets.ts';
 import { LATEST } from '../../../common/client/cluster/list-offsets.ts';
-import { partitionKey, type TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
+import { keyOf } from '../../../common/client/cluster/topic-partition.ts';
 import type { HostAndPort } from '../../../common/client/connection/network-client.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { OFFSET_FETCH } from '../../../common/protocol/messages/09-offset-fetch.ts';
@@ -154,8 +154,4 @@ export async function withLags(
 /** The partitions that a sum of lags leaves out, because no leader has told their end. */
 export function unmeasured(progress: readonly Progress[]): Progress[] {
   return progress.filter(({ lag, uncommitted }) => lag === undefined && uncommitted === undefined);
-}
-
-export function keyOf({ topic, partition }: TopicPartition): string {
-  return partitionKey(topic, partition);
 }

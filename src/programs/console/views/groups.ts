@@ -7,7 +7,7 @@ import {
 import { describeShareGroup } from '../../../common/client/admin/share-groups.ts';
 import { describeStreamsGroup } from '../../../common/client/admin/streams-groups.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
-import { byTopic, comparePartitions } from '../../../common/client/cluster/topic-partition.ts';
+import { byTopic, comparePartitions, keyOf } from '../../../common/client/cluster/topic-partition.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import { notesOnLag, type Progress } from '../../diagnosis/record-lag.ts';
 import type {
@@ -23,7 +23,7 @@ import type {
 } from '../api.ts';
 import { counted, ifGiven, orRefusal, problemOf } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { groupsOf, type KnownGroup, keyOf, progressOf, unmeasured, withLags } from './group-lag.ts';
+import { groupsOf, type KnownGroup, progressOf, unmeasured, withLags } from './group-lag.ts';
 import { sumOfKnown } from './inventory.ts';
 import { findOldestUnread, lagTimeOf, oldestUnreadOf } from './lag-time.ts';
 import { waitsOf } from './open-transactions.ts';

@@ -1,3 +1,4 @@
+import { keyOf } from '../../../common/client/cluster/topic-partition.ts';
 import { compare64, type Int64 } from '../../../common/base/int64.ts';
 import { LATEST } from '../../../common/client/cluster/list-offsets.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
@@ -7,7 +8,7 @@ import type { History } from '../api.ts';
 import { wrong } from '../input.ts';
 import { counted, ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { groupsOf, keyOf, progressOf, unmeasured, withLags } from './group-lag.ts';
+import { groupsOf, progressOf, unmeasured, withLags } from './group-lag.ts';
 import { groupNamed, groupRows, known, committersOf } from './groups.ts';
 import { offsetsOf, partitionsOf, sizesOf, sumOfKnown, topicsOf } from './inventory.ts';
 import { findOldestUnread, lagTimeOf } from './lag-time.ts';

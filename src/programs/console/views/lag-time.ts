@@ -1,3 +1,4 @@
+import { keyOf } from '../../../common/client/cluster/topic-partition.ts';
 import { max64 } from '../../../common/base/int64.ts';
 import { EARLIEST } from '../../../common/client/cluster/list-offsets.ts';
 import { RetryTimer } from '../../../common/client/cluster/retry-timer.ts';
@@ -8,7 +9,6 @@ import { mayLag, type Progress } from '../../diagnosis/record-lag.ts';
 import type { LagTime } from '../api.ts';
 import { ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { keyOf } from './group-lag.ts';
 import { offsetsOf } from './inventory.ts';
 
 /** One answer looks up at most this many partitions, and starts no look-up after this many bytes or this time. */

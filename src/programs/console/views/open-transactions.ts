@@ -1,4 +1,4 @@
-import { partitionKey, type TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
+import { keyOf, partitionKey, type TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
 import type { HeldPartition } from '../../diagnosis/held-partitions.ts';
 import type { OpenTransaction } from '../../diagnosis/open-transactions.ts';
 import { mayLag, type Progress } from '../../diagnosis/record-lag.ts';
@@ -6,7 +6,6 @@ import { surveyTransactions, type TransactionSurvey } from '../../diagnosis/tran
 import type { TransactionWait } from '../api.ts';
 import { ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { keyOf } from './group-lag.ts';
 import { topicsOf } from './inventory.ts';
 import { findOldestUnread, oldestUnreadOf } from './lag-time.ts';
 

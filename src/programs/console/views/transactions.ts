@@ -1,3 +1,4 @@
+import { keyOf } from '../../../common/client/cluster/topic-partition.ts';
 import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
 import {
   describeTransaction,
@@ -10,7 +11,6 @@ import { hangingOf, lateDoubtTexts, type TransactionSurvey } from '../../diagnos
 import type { Page, Routes, TransactionRow } from '../api.ts';
 import { ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { keyOf } from './group-lag.ts';
 import { placesOfAll } from './groups.ts';
 import { listAtCoordinators } from './inventory.ts';
 import { ageOf, awaitedBy, identityOf, msSince, transactionsIn } from './open-transactions.ts';

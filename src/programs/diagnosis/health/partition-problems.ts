@@ -1,7 +1,7 @@
 import { machineOf } from '../../../common/client/admin/broker-machines.ts';
 import { type HostRisk, hostRisks } from '../../../common/client/admin/host-risks.ts';
 import type { PartitionDescription } from '../../../common/client/admin/topics.ts';
-import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
+import { keyOf } from '../../../common/client/cluster/topic-partition.ts';
 import { counted } from '../counted.ts';
 import { restOf, someOf } from '../some-of.ts';
 import type { Suggest } from '../suggest.ts';
@@ -74,8 +74,4 @@ export function* partitionProblems(survey: Survey, suggest: Suggest): Iterable<P
     ({ topic }) =>
       `Give the topics more replicas than their min.insync.replicas. To see both, run: ${suggest('odradek topic describe', [topic])}`,
   );
-}
-
-function keyOf({ topic, partition }: { readonly topic: string; readonly partition: number }): string {
-  return partitionKey(topic, partition);
 }

@@ -8,7 +8,7 @@ import {
   type PartitionDescription,
 } from '../../../common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
-import { partitionKey, type TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
+import { keyOf } from '../../../common/client/cluster/topic-partition.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { NodeTrouble } from '../../../common/protocol/messages/30012-drain-nodes.ts';
 import { type WatchedQuorum, watchQuorum } from '../current-voters.ts';
@@ -149,8 +149,4 @@ export function voterTroubles(quorum: WatchedQuorum, drained: readonly number[])
 
 function ifDrained(id: number, drained: readonly number[]): NodeTrouble | undefined {
   return drained.includes(id) ? 'drained' : undefined;
-}
-
-function keyOf({ topic, partition }: TopicPartition): string {
-  return partitionKey(topic, partition);
 }

@@ -9,7 +9,7 @@ import {
 } from '../../../common/client/admin/groups.ts';
 import { findShareGroup, sharePositions } from '../../../common/client/admin/share-groups.ts';
 import { LATEST, listOffsets, REPORT_WAIT_MS } from '../../../common/client/cluster/list-offsets.ts';
-import { partitionKey, type TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
+import { keyOf } from '../../../common/client/cluster/topic-partition.ts';
 import { counted } from '../counted.ts';
 import { type Committed, findCommitted } from '../markers.ts';
 import { mayLag, notesOnLag, type Progress, withRecordLags } from '../record-lag.ts';
@@ -263,8 +263,4 @@ async function throttledClients(
     if (!(error instanceof KafkaError)) throw error;
     return new Set();
   }
-}
-
-function keyOf({ topic, partition }: TopicPartition): string {
-  return partitionKey(topic, partition);
 }
