@@ -114,7 +114,8 @@ async function launchesFor(cases: readonly AnyBenchCase[]): Promise<Map<AnyBench
   for (const bench of cases) {
     const release =
       commit === undefined || 'odradekProperties' in bench ? [] : [await installedRelease(commit)];
-    const skipsKafka = bench.rival !== undefined || (bench.isAboutOdradek && !values.against);
+    const hasBackup = 'setup' in bench && bench.setup.hasBackup;
+    const skipsKafka = bench.rival !== undefined || hasBackup || (bench.isAboutOdradek && !values.against);
     // A rival works with a broker of Odradek, and so has Odradek's modes.
     const rival = hasKafka ? [{ ...ours, name: `apache-kafka-${bench.rival}` }] : [];
     const own = 'runPart' in bench ? [odradek()] : [...(bench.rival ? rival : release), ours];

@@ -1,7 +1,7 @@
 import type { AnyBenchCase } from './bench-case.ts';
 import { BROKER_COUNT_CASES } from './broker-count-cases.ts';
 import { capacity } from './capacity-case.ts';
-import { firstFetch, firstFetchOverTls, oldData, rawFetch } from './fetch-cases.ts';
+import { coldFetch, firstFetch, firstFetchOverTls, oldData, rawFetch } from './fetch-cases.ts';
 import { connections, manyPartitions, start } from './footprint-cases.ts';
 import { LATENCY_CASES } from './latency-cases.ts';
 import { mirrorCopy, mirrorDistance, mirrorMemory } from './mirror-cases.ts';
@@ -18,7 +18,7 @@ export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
   latency: LATENCY_CASES,
   volumes: VOLUME_CASES,
   'broker-counts': BROKER_COUNT_CASES,
-  reads: [firstFetch, rawFetch, oldData, firstFetchOverTls],
+  reads: [firstFetch, rawFetch, coldFetch, oldData, firstFetchOverTls],
   codecs: CODEC_CASES,
   requests: [...REQUEST_CASES, sustainedProduce, rawProduceOverTls],
   'valid-records': VALID_RECORDS_CASES,

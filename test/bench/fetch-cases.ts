@@ -80,6 +80,25 @@ export const rawFetch: WarmCase = {
     fetchRound(await provenFloor((await UNCOMPRESSED.batches())[0]!, atEnd), scale),
 };
 
+export const coldFetch: WarmCase = {
+  name: 'cold-fetch',
+  about: '4 consumers read 800 MB that are not in the page cache',
+  setup: ONE_BROKER,
+  figures: READ_FIGURES,
+  async prepare(brokers, scale) {
+    const topic = await filledTopic(brokers, PARTITIONS.length, 0.8 * GB * scale.share);
+    return async () => {
+      await dropFromCache(brokers.partitionFolders(topic));
+      const readers = PARTITIONS.map(partition => ({ port: brokers.port, topic, partitions: [partition] }));
+      const readOnce = (): Promise<LoadResult> => {
+        const load = Load.fetch(readers, 'end');
+        return load.run(600).finally(() => load.stop());
+      };
+      return readFigures(await brokers.withCpu(readOnce));
+    };
+  },
+};
+
 /** The first period of a load that has answers. The TLS handshakes of a cold JVM can outlast a quick round. */
 async function firstAnswers(load: Load, seconds: number): Promise<LoadResult> {
   for (let waited = 0; waited < PATIENCE_SECONDS; waited += seconds) {
@@ -158,11 +177,14 @@ export const firstFetchOverTls: WarmCase = {
 
 export const oldData: WarmCase = {
   name: 'old-data',
-  about: 'the load of raw-produce, while a consumer reads 4 other partitions that are not in the page cache',
+  about:
+    'the load of raw-produce for 35 s, while a consumer reads 4 other partitions that are not in the page cache',
   setup: ONE_BROKER,
+  isSustained: true,
   figures: {
     produced: { unit: 'MB/s', better: 'more', barRatio: 1 },
-    'read from disk': { unit: 'MB/s', better: 'more', barRatio: 1 },
+    'read from disk': { unit: 'MB/s', better: 'more' },
+    'smaller share': { unit: '% of both', better: 'more', barValue: 33 },
     'produce p99': cost('ms', 1),
     'broker CPU': cost('s/GB of both', 1),
   },
@@ -171,21 +193,29 @@ export const oldData: WarmCase = {
     const reader = { port: brokers.port, topic: old, partitions: PARTITIONS };
     const consumer = new ConsumerThread();
     onClose(() => consumer.close());
-    return () =>
-      brokers.withTopic(UNCOMPRESSED, async topic => {
+    const readAgainAndAgain = async (seconds: number): Promise<number> => {
+      let bytes = 0;
+      for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs;) {
         await dropFromCache(brokers.partitionFolders(old));
+        bytes += (await consumer.read(reader, Math.max(0, endMs - performance.now()) / 1000)).bytes;
+      }
+      return bytes;
+    };
+    return warmUpSecondsLeft =>
+      brokers.withTopic(UNCOMPRESSED, async topic => {
+        const seconds = warmUpSecondsLeft === undefined ? scale.sustainedSeconds : scale.roundSeconds;
         const producers = Load.produce(await sendersTo(brokers, topic, UNCOMPRESSED), WINDOW);
         await leadIn(producers, scale);
-        // The round ends early if the consumer has read everything.
-        const reading = () => consumer.read(reader, scale.roundSeconds).finally(() => producers.stop());
-        const [[produced, read], cpu] = await brokers.withCpu(() =>
-          Promise.all([producers.run(scale.roundSeconds), reading()]),
-        );
+        const [[produced, readBytes], cpu] = await brokers
+          .withCpu(() => Promise.all([producers.run(seconds), readAgainAndAgain(seconds)]))
+          .finally(() => producers.stop());
+        const bytes = produced.bytes + readBytes;
         return {
           produced: produced.bytes / MB / produced.seconds,
-          'read from disk': read.bytes / MB / read.seconds,
+          'read from disk': readBytes / MB / produced.seconds,
+          'smaller share': (100 * Math.min(produced.bytes, readBytes)) / bytes,
           'produce p99': produced.p99Ms,
-          'broker CPU': cpu / ((produced.bytes + read.bytes) / GB),
+          'broker CPU': cpu / (bytes / GB),
         };
       });
   },

@@ -24,7 +24,7 @@ export const OLD_LOADS = {
   'lagging fetch': cost('µs/MB'),
   'lagging read_committed fetch': cost('µs/MB'),
   'latest offset': cost('µs/request'),
-  'offset by time': cost('µs/request'),
+  'offset by time': cost('µs/request', 2),
 } as const;
 
 export type OldLoad = keyof typeof OLD_LOADS;

@@ -174,6 +174,12 @@ function codecCase(codec: Codec, size: keyof typeof SIZES, cpu: number): WarmCas
   });
 }
 
+/** These rates approach that of the disk, and a short round would stay in Apache Kafka's page cache. */
+function sustainedCodecCase(codec: Codec): WarmCase {
+  const shape = { ...compressed(codec, 'large'), isSustained: true };
+  return produceCase(`${codec}-large-franz-go`, `${codec}, ${SIZES.large}, for 35 s`, shape, { cpu: 0.6 });
+}
+
 function headerOnlyCase(codec: Codec): WarmCase {
   const odradekProperties = { 'log.compressed.batch.validation': 'header' };
   return produceCase(
@@ -187,8 +193,8 @@ function headerOnlyCase(codec: Codec): WarmCase {
 export const CODEC_CASES: readonly WarmCase[] = [
   codecCase('lz4', 'small', 0.5),
   codecCase('snappy', 'small', 0.45),
-  codecCase('lz4', 'large', 0.6),
-  codecCase('zstd', 'large', 0.6),
+  sustainedCodecCase('lz4'),
+  sustainedCodecCase('zstd'),
   codecCase('gzip', 'large', 0.6),
   produceCase(
     'recompress',

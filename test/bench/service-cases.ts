@@ -122,7 +122,7 @@ export const production: WarmCase = {
   // Each round also begins with its own warm-up, in which the lag builds up and retention starts.
   warmUpSeconds: 90,
   figures: {
-    'broker CPU': cost('% of a core', 0.6),
+    'broker CPU': cost('% of a core', 0.5),
     'produce p99': cost('ms', 1),
     'produce p99.9': cost('ms', 1),
     'end-to-end p99': cost('ms', 1),

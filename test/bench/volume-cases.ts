@@ -1,26 +1,28 @@
-import { readdirSync, statSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createTopic, reassign, waitForReassignment } from '../support/processes/cluster-process-admin.ts';
-import { until } from '../support/runner/until.ts';
 import type { FileSystem, VolumeLimits } from '../support/volume/cloud-volume.ts';
 import { batch } from '../support/wire/raw-batch.ts';
 import { waitForLeaders } from '../support/wire/serving-topics.ts';
 import { writeBack } from '../support/volume/write-back.ts';
-import { cost, type Figures, percentiles, type Scale, timed, type WarmCase } from './bench-case.ts';
+import { type Backlog, cleaning, newReplica, replay, restore } from './backlogs.ts';
+import {
+  cost,
+  type FigureInfo,
+  type Figures,
+  percentiles,
+  type Scale,
+  timed,
+  type WarmCase,
+} from './bench-case.ts';
 import { Load, produceRequests } from './load.ts';
-import { UNCOMPRESSED, WINDOW } from './produce-cases.ts';
+import { sendersTo, UNCOMPRESSED, WINDOW } from './produce-cases.ts';
 import { type Services, serviceClients, steadySchedule } from './service-load.ts';
 import type { Setup, WarmBrokers } from './warm-brokers.ts';
 
 /** Brokers on imitated cloud volumes. */
 
 const MB = 1e6;
-const PATIENCE_MS = 300_000;
 const BUSY_VOLUME: VolumeLimits = { latencyMs: 1, bytesPerSecond: 60 * MB, operationsPerSecond: 3_000 };
 const REBOOT_VOLUME: VolumeLimits = { ...BUSY_VOLUME, bytesPerSecond: 125 * MB };
-const BACKLOG_BYTES = 1_500 * MB;
-const BACKLOG_PARTITIONS = [0, 1, 2, 3];
 const LIVE_RATE = 1_000;
 const LIVE: Services = {
   producers: 4,
@@ -33,53 +35,24 @@ const setupOn = (fileSystem: FileSystem): Setup => ({
   nodes: 3,
   hasTls: true,
   fileSystem,
-  properties: { 'group.initial.rebalance.delay.ms': '500' },
+  properties: { 'group.initial.rebalance.delay.ms': '500', 'log.cleaner.backoff.ms': '500' },
 });
-const SETUPS = { ext4: setupOn('ext4'), xfs: setupOn('xfs') };
-
-/** A topic of four partitions whose only replicas are on the broker `id`. */
-async function backlogOn(brokers: WarmBrokers, id: number, scale: Scale): Promise<string> {
-  const name = brokers.newTopicName();
-  const partitions = BACKLOG_PARTITIONS.length;
-  const assignments = BACKLOG_PARTITIONS.map(() => [id]);
-  await createTopic(brokers.cluster, {
-    name,
-    partitions,
-    assignments,
-    configs: { 'min.insync.replicas': '1' },
-  });
-  await waitForLeaders(brokers.port, [name], partitions);
-  const [{ port }, batches] = [brokers.nodes[id - 1]!, await UNCOMPRESSED.batches()];
-  const senders = BACKLOG_PARTITIONS.map(at => ({ port, requests: produceRequests(name, [at], batches) }));
-  const load = Load.produce(senders, WINDOW);
-  await load.run(600, BACKLOG_BYTES * scale.share);
-  await load.stop();
-  await writeBack(brokers.volumes[id - 1]!.mountPoint);
-  return name;
-}
-
-function bytesIn(folders: readonly string[]): number {
-  const paths = folders.flatMap(folder => readdirSync(folder).map(name => join(folder, name)));
-  return paths.filter(path => path.endsWith('.log')).reduce((sum, path) => sum + statSync(path).size, 0);
-}
-
-/** The work of one round beside the live traffic. */
-interface Backlog {
-  before(): Promise<void>;
-  /** Resolves with the number of bytes that it has moved. */
-  move(): Promise<number>;
-}
+const [EXT4, XFS] = [setupOn('ext4'), setupOn('xfs')];
+const WITH_BACKUP: Setup = { ...EXT4, hasBackup: true };
+const ONE_VOLUME: Setup = { nodes: 1, fileSystem: 'ext4' };
+const THIRD: FigureInfo = { unit: '% of the volume', barValue: 33, better: 'more' };
 
 function besideBacklog(
   kind: string,
   about: string,
-  fileSystem: FileSystem,
+  setup: Setup,
   backlogOf: (brokers: WarmBrokers, scale: Scale) => Promise<Backlog>,
 ): WarmCase {
+  const { fileSystem } = setup;
   return {
     name: `volume-${kind}${fileSystem === 'xfs' ? '-xfs' : ''}`,
     about: `1,000 records a second on three brokers with ${fileSystem} at 60 MB/s, while ${about}`,
-    setup: SETUPS[fileSystem],
+    setup,
     warmUpSeconds: 20,
     figures: {
       'live p99': { ...cost('ms'), barValue: 100 },
@@ -111,48 +84,39 @@ function besideBacklog(
   };
 }
 
-async function replay(brokers: WarmBrokers, scale: Scale): Promise<Backlog> {
-  const topic = await backlogOn(brokers, 1, scale);
-  const readers = BACKLOG_PARTITIONS.map(at => ({ port: brokers.port, topic, partitions: [at] }));
-  return {
-    before: () => brokers.volumes[0]!.forget(brokers.partitionFolders(topic)),
-    async move() {
-      const load = Load.fetch(readers, 'end');
-      return (await load.run(PATIENCE_MS / 1_000).finally(() => load.stop())).bytes;
-    },
-  };
-}
-
-async function newReplica(brokers: WarmBrokers, scale: Scale): Promise<Backlog> {
-  const topic = await backlogOn(brokers, 2, scale);
-  const bytes = bytesIn(brokers.partitionFolders(topic));
-  const moveTo = async (...ids: number[]): Promise<void> => {
-    const replicas = new Map(BACKLOG_PARTITIONS.map(partition => [partition, ids]));
-    await reassign(brokers.cluster, topic, replicas);
-    await waitForReassignment(brokers.cluster, topic, replicas, PATIENCE_MS);
-  };
-  return {
-    async before() {
-      await moveTo(2);
-      const isRemoved = () => brokers.partitionFolders(topic).length === BACKLOG_PARTITIONS.length;
-      await until('the removal of the copies', isRemoved, { timeout: PATIENCE_MS });
-      await writeBack(brokers.volumes[0]!.mountPoint);
-    },
-    // The copy counts when it is on the volume, and not when it has reached the page cache.
-    async move() {
-      await moveTo(2, 1);
-      await writeBack(brokers.volumes[0]!.mountPoint);
-      return bytes;
-    },
-  };
-}
+const shared: WarmCase = {
+  name: 'volume-shared',
+  about: 'one broker with ext4 at 60 MB/s gets the load of raw-produce, while consumers read old records',
+  setup: ONE_VOLUME,
+  isAboutOdradek: true,
+  isSustained: true,
+  // The volume sets the rates, so no compiler matters.
+  warmUpSeconds: 0,
+  figures: { writes: THIRD, reads: THIRD },
+  async prepare(brokers, scale) {
+    const backlog = await replay(brokers, scale);
+    const volume = brokers.volumes[0]!;
+    return () =>
+      brokers.withTopic(UNCOMPRESSED, async topic => {
+        await backlog.before();
+        await volume.limit(BUSY_VOLUME);
+        const producers = Load.produce(await sendersTo(brokers, topic, UNCOMPRESSED), WINDOW);
+        const moving = backlog.move();
+        const { seconds } = await producers.run(scale.sustainedSeconds);
+        const { writtenBytes, readBytes } = await volume.limit(undefined);
+        await Promise.all([producers.stop(), moving]);
+        const shareOf = (bytes: number) => (100 * bytes) / seconds / BUSY_VOLUME.bytesPerSecond;
+        return { writes: shareOf(writtenBytes), reads: shareOf(readBytes) };
+      });
+  },
+};
 
 const SEGMENTS = 8;
 
 const reboot: WarmCase = {
   name: 'volume-reboot',
   about: 'one broker with 1,000 partitions and cold caches, on ext4 at 3,000 operations a second',
-  setup: { nodes: 1, fileSystem: 'ext4' },
+  setup: ONE_VOLUME,
   warmUpSeconds: 1,
   figures: {
     start: cost('ms'),
@@ -198,9 +162,12 @@ const reboot: WarmCase = {
 };
 
 export const VOLUME_CASES: readonly WarmCase[] = [
-  ...(['ext4', 'xfs'] as const).flatMap(fileSystem => [
-    besideBacklog('replay', 'consumers read 1.5 GB of old records', fileSystem, replay),
-    besideBacklog('new-replica', 'a broker receives 1.5 GB of new replicas', fileSystem, newReplica),
+  ...[XFS, EXT4].flatMap(setup => [
+    besideBacklog('replay', 'consumers read 1.5 GB of old records', setup, replay),
+    besideBacklog('new-replica', 'a broker receives 1.5 GB of new replicas', setup, newReplica),
   ]),
+  { ...besideBacklog('cleaner', 'a broker compacts 750 MB', EXT4, cleaning), isAboutOdradek: true },
+  besideBacklog('restore', 'a topic of 1.5 GB is restored from the backup', WITH_BACKUP, restore),
+  shared,
   reboot,
 ];

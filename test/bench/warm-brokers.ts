@@ -1,4 +1,5 @@
-import { readdirSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DELETE_TOPICS } from '../../src/common/protocol/messages/20-delete-topics.ts';
@@ -22,6 +23,8 @@ export interface Setup {
   readonly hasTls?: boolean;
   /** Each node has its data on a cloud volume of its own, with this file system. */
   readonly fileSystem?: FileSystem;
+  /** The nodes back up to the folder {@link STORE} beside their data. Only for Odradek. */
+  readonly hasBackup?: boolean;
   /** For one node that must not be taken for the usual cluster. */
   readonly clusterId?: string;
   readonly properties?: Readonly<Record<string, string>>;
@@ -37,6 +40,21 @@ const PROPERTIES = {
   'log.segment.delete.delay.ms': '100',
   'log.initial.task.delay.ms': '100',
 };
+
+export const STORE = 'store';
+export const BACKUP_INTERVAL_MS = 5_000;
+
+function backupIn(folder: string): Record<string, string> {
+  const [store, key] = [join(folder, STORE), join(folder, 'backup.key')];
+  mkdirSync(store);
+  writeFileSync(key, randomBytes(32).toString('base64'));
+  return {
+    'remote.log.storage.system.enable': 'true',
+    'remote.log.storage.url': store,
+    'backup.key.file': key,
+    'backup.interval.ms': `${BACKUP_INTERVAL_MS}`,
+  };
+}
 
 export interface TopicShape {
   readonly partitions: number;
@@ -102,7 +120,7 @@ export class WarmBrokers implements LoadTarget {
   static async start(launch: BrokerLaunch, setup: Setup): Promise<WarmBrokers> {
     const folder = temporaryFolder('bench');
     const tls = setup.hasTls ? await tlsListener(folder.path, setup.nodes) : undefined;
-    const properties = { ...PROPERTIES, ...setup.properties };
+    const properties = { ...PROPERTIES, ...(setup.hasBackup && backupIn(folder.path)), ...setup.properties };
     const workDirectory = folder.path;
     const volumes: CloudVolume[] = [];
     while (setup.fileSystem && volumes.length < setup.nodes)
