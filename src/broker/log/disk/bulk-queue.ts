@@ -49,7 +49,7 @@ interface Waiting {
 export class BulkQueue {
   /** Whether clients wait for syncs of this directory. */
   hasSyncs: () => boolean = () => false;
-  /** The size of the journal's latest write. Small appends can fill the volume too, and do not pass this queue. */
+  /** The size of the journal's running write. Small appends can fill the volume too, and do not pass this queue. */
   commitBytes = 0;
   /** Returns the current `log.dirs.queue.bytes`. */
   sizeInBytes: () => number = () => DEFAULT_QUEUE_BYTES;

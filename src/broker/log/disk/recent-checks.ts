@@ -37,7 +37,8 @@ export class RecentChecks {
   add(file: object, changedMs: number, search: BatchSearch, run: CheckedRun): void {
     if (run.to === run.from || (run.stop !== 'end' && run.stop !== 'limit')) return;
     const oldest = this.ring[this.nextSlot];
-    if (oldest?.ofFile.get(oldest.position) === oldest) oldest?.ofFile.delete(oldest.position);
+    if (oldest !== undefined && oldest.ofFile.get(oldest.position) === oldest)
+      oldest.ofFile.delete(oldest.position);
     const { position, length, expected, startOffset } = search;
     const ofFile = this.byFile.getOrInsertComputed(file, () => new Map());
     const [epochCount, checkedMs] = [search.epochs.length, this.clock.monotonicMs()];

@@ -208,6 +208,7 @@ export class DirectoryJournal {
         for (const { onDone } of done) onDone(count > 0);
       }
     }
+    this.dir.lane.bulk.commitBytes = 0;
     this.committing = undefined;
   }
 
