@@ -29,18 +29,9 @@ export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
 
 /** The cases of docs/reference/PERFORMANCE.md, which `--only headlines` runs. */
 export const HEADLINE_CASES: readonly string[] = [
-  'capacity',
-  'latency',
-  'volume-replay',
-  'volume-new-replica',
-  'volume-reboot',
   'production',
-  'everyday',
-  '*-fetch',
-  'lz4-large-franz-go',
-  'zstd-large-franz-go',
   'sustained-produce',
-  'old-requests',
+  'volume-new-replica',
   'start',
 ];
 

@@ -4,24 +4,32 @@ import { formatNumber } from './tables.ts';
 
 const WIDTH = 760;
 const MARGIN = 12;
-const BAR_WIDTH_MAX = 520;
+const BAR_WIDTH_MAX = 420;
 const LINE_HEIGHT = 17;
-const ROW_HEIGHT = 62;
-const BARS = [
-  ['apacheKafka', 'Apache Kafka', '#9aa3ad'],
-  ['odradek', 'Odradek', '#1f6feb'],
+const ROW_HEIGHT = 96;
+const [GREY, BLUE] = ['#9aa3ad', '#1f6feb'];
+/** Two pairs of sides. The sides of a pair make the same promise. */
+export const PROMISES = [
+  ['odradekFsync', 'Odradek, fsync (default)', BLUE],
+  ['apacheKafkaFsync', 'Apache Kafka, fsync', GREY],
+  ['odradek', 'Odradek, page cache', BLUE],
+  ['apacheKafka', 'Apache Kafka, page cache (default)', GREY],
 ] as const;
-const LINES = [BARS[0], ['release', 'the release', '#d4a72c'], BARS[1]] as const;
+const LINES = [
+  ['apacheKafka', 'Apache Kafka', GREY],
+  ['release', 'the release', '#d4a72c'],
+  ['odradek', 'Odradek', BLUE],
+] as const;
 const PLOT = { left: 80, right: WIDTH - 40, top: 70, bottom: 340 };
 
 const text = (x: number, y: number, content: string) => `<text x="${x}" y="${y + 12}">${content}</text>`;
 
-/** An SVG image with a pair of bars for each figure. Each pair has its own scale, which starts at zero. */
+/** An SVG image with a group of bars for each figure. Each group has its own scale, which starts at zero. */
 export function barChart(title: string, rows: readonly { label: string; row: FigureRow }[]): string {
   const shapes = rows.flatMap(({ label, row }, index) => {
     const top = 40 + index * ROW_HEIGHT;
-    const largest = Math.max(...BARS.map(([side]) => row[side]![0]));
-    const bars = BARS.flatMap(([side, name, colour], place) => {
+    const largest = Math.max(...PROMISES.map(([side]) => row[side]![0]));
+    const bars = PROMISES.flatMap(([side, name, colour], place) => {
       const [value] = row[side]!;
       const [y, width] = [top + (place + 1) * LINE_HEIGHT, Math.round((BAR_WIDTH_MAX * value) / largest)];
       return [

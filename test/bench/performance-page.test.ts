@@ -2,9 +2,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { PartCase } from './bench-case.ts';
-import { CASES, GROUPS } from './cases.ts';
+import { CASES, GROUPS, HEADLINE_CASES } from './cases.ts';
 import { charts, PAGES, withStoredResults } from './performance-page.ts';
-import { missesTarget, RESULTS_FOLDER, rowsOf, summaryOf } from './results.ts';
+import { missesTarget, RESULTS_FOLDER, rowsOf, storedResult, summaryOf } from './results.ts';
 import { figureTable, type Measured, terminalTable } from './tables.ts';
 import { projectRoot } from '../support/checkout/project.ts';
 
@@ -13,6 +13,11 @@ const textOf = (page: string): string => readFileSync(join(projectRoot, page), '
 test.each(PAGES)('the tables of %s are those that `npm run bench -- --tables` writes', page => {
   expect(textOf(page)).toContain('<!-- bench: ');
   expect(textOf(page)).toBe(withStoredResults(textOf(page)));
+});
+
+test('the headlines are from one commit and one machine', () => {
+  const origins = HEADLINE_CASES.map(name => `${storedResult(name)!.commit} ${storedResult(name)!.machine}`);
+  expect([...new Set(origins)]).toHaveLength(1);
 });
 
 test('the charts show the stored results', () => {

@@ -5,10 +5,9 @@ import type { AnyBenchCase } from './bench-case.ts';
 import { capacity, trialsIn } from './capacity-case.ts';
 import { P99_MS_MAX } from './capacity-search.ts';
 import { casesNamed, GROUPS } from './cases.ts';
-import { barChart, latencyChart } from './chart.ts';
-import { INSTALLATIONS } from './installations.ts';
+import { barChart, latencyChart, PROMISES } from './chart.ts';
 import { type FigureRow, rowsOf, storedResult } from './results.ts';
-import { figureTable, formatNumber, type Measured, markdown } from './tables.ts';
+import { conditions, figureTable, formatNumber, type Measured, markdown } from './tables.ts';
 
 /** The pages with blocks that are written from the stored results. */
 export const PAGES: readonly string[] = [
@@ -28,51 +27,30 @@ const HEADLINES: readonly (readonly [
   label: string,
   figures: Record<string, readonly Place[]>,
 ])[] = [
-  ['capacity', 'capacity at a p99 below 100 ms', { capacity: ['readme'] }],
-  ['latency-3', 'single records, three replicas', { median: ['readme'], 'p99.9': ['readme'] }],
-  ['latency-1', 'single records, one replica', { median: [], 'p99.9': [] }],
   [
-    'volume-replay',
-    'live traffic beside a replay, on a cloud volume',
-    { 'live p99': ['readme'], 'rate of the backlog': [] },
+    'production',
+    'production traffic',
+    {
+      'broker CPU': ['readme', 'chart'],
+      'end-to-end p99': ['readme', 'chart'],
+      'end-to-end p99.9': [],
+      'resident memory': ['readme', 'chart'],
+    },
   ],
+  ['sustained-produce', 'sustained writes', { throughput: ['readme'], 'broker CPU': [] }],
   [
     'volume-new-replica',
     'live traffic beside new replicas, on a cloud volume',
     { 'live p99': ['readme'], 'rate of the backlog': [] },
   ],
   [
-    'volume-reboot',
-    'reboot with 1,000 partitions, on a cloud volume',
-    { start: ['readme'], 'start after kill -9': [], stop: [] },
-  ],
-  ['production', 'production traffic', { 'broker CPU': ['readme'], 'end-to-end p99.9': ['readme'] }],
-  [
-    'everyday',
-    'everyday traffic',
-    {
-      'CPU at 100 records/s': ['readme', 'chart'],
-      'p99 at 100 records/s': [],
-      'CPU at 500 records/s': [],
-      'p99 at 500 records/s': [],
-      'resident memory': ['readme'],
-    },
-  ],
-  ['sustained-produce', 'sustained writes', { throughput: ['readme'], 'broker CPU': ['chart'] }],
-  ['lz4-large-franz-go', 'large lz4 batches', { rate: ['readme'], 'broker CPU': ['chart'] }],
-  ['zstd-large-franz-go', 'large zstd batches', { rate: [] }],
-  ['raw-fetch', 'reads of new records', { throughput: ['readme'], 'broker CPU': [] }],
-  ['first-fetch', 'reads of old records', { throughput: ['readme'], 'broker CPU': ['chart'] }],
-  ['tls-first-fetch', 'reads of old records over TLS', { throughput: [], 'broker CPU': [] }],
-  ['old-requests', 'CPU with 2.4 TB', { produce: [], 'offset by time': [] }],
-  [
     'start',
     'start of an empty broker',
-    { 'first Metadata answer': ['readme', 'chart'], 'resident memory, idle': ['readme', 'chart'] },
+    { 'first Metadata answer': ['readme', 'chart'], 'resident memory, idle': [] },
   ],
 ];
 
-/** The figures of a place. A case without a stored result has none. */
+/** The figures of a place. Throws unless each is stored for all of {@link PROMISES}. */
 function headlines(place: Place): (Measured & { label: string; row: FigureRow })[] {
   return HEADLINES.flatMap(([name, label, figures]) =>
     measuredOf(casesNamed(name)).flatMap(({ bench, result }) =>
@@ -80,43 +58,30 @@ function headlines(place: Place): (Measured & { label: string; row: FigureRow })
         .filter(([, places]) => place === 'performance' || places.includes(place))
         .map(([figure]) => {
           const row = rowsOf(bench, result).find(each => each.figure === figure);
-          if (!row?.apacheKafka || !row.odradek)
-            throw new Error(`the stored result of ${name} lacks "${figure}"`);
+          if (!row || !PROMISES.every(([side]) => row[side]))
+            throw new Error(
+              `the stored result of ${name} lacks "${figure}" in a mode. Store it without --mode`,
+            );
           return { bench, result, label, row };
         }),
     ),
   );
 }
 
-const FEW_ROUNDS: Readonly<Record<number, string>> = { 1: ' (one round)', 2: ' (two rounds)' };
-
 function headlineTable(place: Place): string {
-  const cells = headlines(place).map(({ label, row, result }, index, all) => [
-    label === all[index - 1]?.label ? '' : label + (FEW_ROUNDS[result.rounds] ?? ''),
-    row.figure,
-    row.unit,
-    formatNumber(row.apacheKafka![0]),
-    formatNumber(row.odradek![0]),
+  const cells = headlines(place).map(({ label, row }, index, all) => [
+    label === all[index - 1]?.label ? '' : label,
+    `${row.figure}, ${row.unit}`,
+    ...PROMISES.map(([side]) => formatNumber(row[side]![0])),
   ]);
-  return markdown(['load', 'figure', 'unit', 'Apache Kafka, page cache', 'Odradek, page cache'], 3, cells);
-}
-
-function headlineConditions(): string {
-  const all = headlines('performance').map(
-    ({ result }) =>
-      `at commit ${result.commit} on ${result.machine}, with ${INSTALLATIONS[result.installation]}`,
-  );
-  return `Measured ${[...new Set(all)].join(', and ')}.`;
+  return markdown(['load', 'figure', ...PROMISES.map(([, name]) => name)], 2, cells);
 }
 
 /** The images of the stored results, by their paths. */
 export function charts(): Record<string, string> {
   const searched = storedResult(capacity.name);
   return {
-    [CHART]: barChart(
-      'CPU time, start and memory, both with the page cache (less is better)',
-      headlines('chart'),
-    ),
+    [CHART]: barChart('Latency, CPU time, memory and the start (less is better)', headlines('chart')),
     ...(searched && { [CAPACITY_CHART]: latencyChart(trialsIn(searched), P99_MS_MAX) }),
   };
 }
@@ -130,8 +95,9 @@ function measuredOf(cases: readonly AnyBenchCase[]): Measured[] {
 
 function textOf(block: string): string {
   if (block === 'headlines')
-    return `${headlineTable('readme')}\n\n![Bars of the CPU time, the start and the memory of both brokers](${CHART})`;
-  if (block === 'performance') return `${headlineTable('performance')}\n\n${headlineConditions()}`;
+    return `${headlineTable('readme')}\n\n![Bars of the latency, the CPU time, the memory and the start of both brokers](${CHART})`;
+  if (block === 'performance')
+    return `${headlineTable('performance')}\n\n${conditions(measuredOf(casesNamed('headlines')))}`;
   if (block === 'capacity-chart')
     return CAPACITY_CHART in charts()
       ? `![The p99 latency of each broker at each rate](${basename(CAPACITY_CHART)})`

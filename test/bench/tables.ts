@@ -119,7 +119,7 @@ export function figureTable(all: readonly Measured[]): string {
 }
 
 /** One line for each commit, machine and number of rounds, with its cases. */
-function conditions(all: readonly Measured[]): string {
+export function conditions(all: readonly Measured[]): string {
   const names = new Map<string, string[]>();
   for (const { bench, result } of all) {
     const { commit, machine, installation, rounds, warmUpSecondsMax } = result;
