@@ -1,6 +1,6 @@
 import { alterConfigs, ConfigType, ownSettings } from '../../../../common/client/admin/configs.ts';
 import { describeQuorum } from '../../../../common/client/admin/quorum.ts';
-import { listTopics } from '../../../../common/client/admin/topics.ts';
+import { listTopics, type TopicState } from '../../../../common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import type { MoveLimits } from '../../../../common/client/reassignment/reassignment-executor.ts';
 import type { PlanOptions } from '../../../../common/client/reassignment/reassignment-planner.ts';
@@ -31,13 +31,7 @@ export async function growCluster(context: ToolContext, args: GrowArguments): Pr
     }
     await awaitMachines(context, client, config, args.timeout);
     const replicate = async (): Promise<void> => {
-      const topics = (await listTopics(client)).filter(({ partitions }) =>
-        partitions.some(({ replicas, isr }) => replicas.length < factor || isr.length < factor),
-      );
-      const raised = topics.filter(({ partitions }) =>
-        partitions.every(({ replicas }) => replicas.length <= factor),
-      );
-      const names = raised.map(({ name }) => name);
+      const names = topicsToRaise(await listTopics(client), factor);
       if (names.length > 0) await alterReplicas(context, client, names, factor, args);
     };
     context.print(`Step 1 of 4: every topic gets ${factor} replicas.`);
@@ -55,6 +49,20 @@ export async function growCluster(context: ToolContext, args: GrowArguments): Pr
     );
   });
   return 0;
+}
+
+/** The topics that lack replicas, or replicas in sync. Throws if `factor` would also take replicas from one of them. */
+export function topicsToRaise(topics: readonly TopicState[], factor: number): string[] {
+  return topics.flatMap(({ name, partitions }) => {
+    const counts = partitions.map(({ replicas }) => replicas.length);
+    if (counts.every(count => count <= factor))
+      return partitions.some(({ isr }) => isr.length < factor) ? [name] : [];
+    if (counts.every(count => count >= factor)) return [];
+    throw new ToolError(
+      `Some partitions of ${name} have more than ${factor} replicas, and others have fewer. Choose one number with ` +
+        `'odradek topic alter ${name} -r N', and then run this again`,
+    );
+  });
 }
 
 /** The restart of the only voter would stop the cluster, so the new controllers must have joined. */
