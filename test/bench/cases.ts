@@ -10,6 +10,7 @@ import { CODEC_CASES, REQUEST_CASES, rawProduceOverTls, sustainedProduce } from 
 import { everyday, production } from './service-cases.ts';
 import { VALID_RECORDS_CASES } from './valid-records-cases.ts';
 import { VOLUME_CASES } from './volume-cases.ts';
+import { HEADLINE_CASES } from './headlines.ts';
 
 /** Each group is a table of docs/reference/BENCHMARKS.md. Cases run in this order, so that neighbours can share warm brokers. */
 export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
@@ -26,14 +27,6 @@ export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
   mirror: [mirrorCopy, mirrorMemory, mirrorDistance],
   footprint: [start, connections, manyPartitions],
 };
-
-/** The cases of docs/reference/PERFORMANCE.md, which `--only headlines` runs. */
-export const HEADLINE_CASES: readonly string[] = [
-  'production',
-  'sustained-produce',
-  'volume-new-replica',
-  'start',
-];
 
 export const CASES: readonly AnyBenchCase[] = Object.values(GROUPS).flat();
 

@@ -6,6 +6,7 @@ import { capacity, trialsIn } from './capacity-case.ts';
 import { P99_MS_MAX } from './capacity-search.ts';
 import { casesNamed, GROUPS } from './cases.ts';
 import { barChart, latencyChart, PROMISES } from './chart.ts';
+import { HEADLINES, type Place } from './headlines.ts';
 import { type FigureRow, rowsOf, storedResult } from './results.ts';
 import { conditions, figureTable, formatNumber, type Measured, markdown } from './tables.ts';
 
@@ -18,37 +19,6 @@ export const PAGES: readonly string[] = [
 const CHART = 'docs/reference/performance.svg';
 const CAPACITY_CHART = 'docs/reference/capacity.svg';
 const BLOCK = /(<!-- bench: ([a-z-]+) -->\n).*?(<!-- end -->)/gs;
-
-/** Where a figure is shown. PERFORMANCE.md has all headlines; the README and its chart have those that name them. */
-type Place = 'performance' | 'readme' | 'chart';
-
-const HEADLINES: readonly (readonly [
-  name: string,
-  label: string,
-  figures: Record<string, readonly Place[]>,
-])[] = [
-  [
-    'production',
-    'production traffic',
-    {
-      'broker CPU': ['readme', 'chart'],
-      'end-to-end p99': ['readme', 'chart'],
-      'end-to-end p99.9': [],
-      'resident memory': ['readme', 'chart'],
-    },
-  ],
-  ['sustained-produce', 'sustained writes', { throughput: ['readme'], 'broker CPU': [] }],
-  [
-    'volume-new-replica',
-    'live traffic beside new replicas, on a cloud volume',
-    { 'live p99': ['readme'], 'rate of the backlog': [] },
-  ],
-  [
-    'start',
-    'start of an empty broker',
-    { 'first Metadata answer': ['readme', 'chart'], 'resident memory, idle': [] },
-  ],
-];
 
 /** The figures of a place. Throws unless each is stored for all of {@link PROMISES}. */
 function headlines(place: Place): (Measured & { label: string; row: FigureRow })[] {
