@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import type { DirectoryLanes } from '../../../../../src/broker/log/disk/directory-lanes.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { journalLimitsOf } from '../../../../../src/broker/log/journal/directory-journal.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
@@ -58,6 +59,17 @@ describe('appends', () => {
     expect(logs.map(log => log.durableEndOffset)).toEqual(logs.map(() => 3));
     const { manager } = await restart(crashed());
     expect(Array.from(manager.allLogs, log => log.logEndOffset)).toEqual(logs.map(() => 3));
+  });
+
+  test('take room in the queue of their directory while the journal writes them', async () => {
+    const { disk, manager, write } = await withLogs();
+    const { bulk } = (manager as unknown as { disk: DirectoryLanes }).disk.laneOf('/data');
+    const taken: number[] = [];
+    disk.fault = (operation, path) =>
+      void (operation === 'sync' && isPart(path) && taken.push(bulk.commitBytes));
+    await write('second', 200);
+    expect(taken[0]).toBeGreaterThan(200);
+    expect([bulk.hasSyncs(), bulk.commitBytes]).toEqual([true, 0]);
   });
 
   test('that are large sync their own file, and are written once', async () => {
