@@ -159,7 +159,7 @@ export class SharedServer {
       });
       this.loader.addPublisher(this.topicHistory);
     }
-    this.loader.addPublisher(new MemoryPublisher(runtime.memory, config.int('node.id')));
+    this.loader.addPublisher(new MemoryPublisher(runtime.memory, config.nodeId));
     const snapshots = new SnapshotGenerator(runtime, logger, this.raft, {
       maxBytesBetweenSnapshots: config.long('metadata.log.max.record.bytes.between.snapshots'),
       maxIntervalMs: config.long('metadata.log.max.snapshot.interval.ms'),

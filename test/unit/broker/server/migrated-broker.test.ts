@@ -1,7 +1,10 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { TestCluster, type TestClusterOptions } from '../../../support/in-process/test-cluster.ts';
+import { closeRuntime, restartWith } from './stored-config-fixture.ts';
+
+afterAll(closeRuntime);
 
 /** A cluster whose last node has the `meta.properties` that Apache Kafka wrote when it ran with ZooKeeper. */
 async function withZooKeeperFile(roles: TestClusterOptions['roles']) {
@@ -20,6 +23,14 @@ test('a broker that was migrated from ZooKeeper starts, gets a directory id, and
   expect(text()).toBe(
     `#\nbroker.id=2\ndirectory.id=${directoryId}\nversion=0\ncluster.id=${cluster.clusterId}\n`,
   );
+});
+
+test('a node starts whose file has broker.id in place of node.id', async () => {
+  const cluster = await TestCluster.create({ roles: ['broker,controller'] });
+  onTestFinished(() => cluster.close());
+  const node = cluster.node(1);
+  await restartWith(node, { 'node.id': undefined, 'broker.id': '1' });
+  expect(node.server.services!.metadata().cluster.broker(1)).toBeDefined();
 });
 
 test('a controller does not begin an empty cluster on the directory of a broker that was never migrated', async () => {

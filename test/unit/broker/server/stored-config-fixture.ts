@@ -25,20 +25,20 @@ export function closeRuntime(): Promise<void> {
   return runtime.executor.close();
 }
 
-/** Stops the node and starts it with `properties` added to its file. Resolves when it has started. */
+/** Stops the node and starts it with `properties` added to its file. `undefined` removes a key. */
 export async function restartWith(
   node: TestNode,
-  properties: Readonly<Record<string, string>>,
+  properties: Readonly<Record<string, string | undefined>>,
   machine?: ConfigMachine,
 ): Promise<void> {
   await node.server.stop();
   const given = [...node.config.names()].filter(name => node.config.unchecked.isSet(name));
   const { config } = loadKafkaConfig({
     file: undefined,
-    overrides: [
-      ...given.map(name => [name, node.config.unchecked.text(name)!] as const),
-      ...Object.entries(properties),
-    ],
+    overrides: Object.entries({
+      ...Object.fromEntries(given.map(name => [name, node.config.unchecked.text(name)])),
+      ...properties,
+    }).flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const])),
     workingDirectory: '/',
     hostName: '127.0.0.1',
     ...(machine === undefined ? {} : { machine }),
