@@ -17,9 +17,16 @@ const HOST_PAGES = [
 /** @type {readonly import('./steps.mjs').StepDefinition[]} */
 export const RELEASE = [
   {
+    name: 'addons',
+    summary: 'the addon for every platform, which the later steps take from the cache',
+    limitMinutes: 20,
+    cores: 2,
+    concerns: PACKAGING,
+    run: run => run('node', ['bin/build/install-codecs.mjs', '--all']),
+  },
+  {
     name: 'installs',
-    summary:
-      'all addons, the executable, Yarn 1, a git URL without scripts, old Nodes, fake timers, Bun and Deno',
+    summary: 'the executable, Yarn 1, a git URL without scripts, old Nodes, fake timers, Bun and Deno',
     limitMinutes: 20,
     concerns: [...PACKAGING, 'src/cluster/', ...tests('release/compatibility')],
     ...checks({
