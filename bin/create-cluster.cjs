@@ -5,9 +5,9 @@
  * run there: that loader imports packages and users' modules differently, and the errors and buffers of Node's modules
  * are no instances of that context's classes. So the brokers are always loaded by Node itself, in the main context.
  */
-const { runInThisContext } = require('node:vm');
-
 require('./not-built.cjs').requireBuilt();
+
+const { runInThisContext } = require('node:vm');
 
 exports.createCluster = async function createCluster(options) {
   // Test runners replace `process` and `createRequire` in their contexts.

@@ -17,6 +17,8 @@ is_new_sample() {
   [ ! -e "$first" ] && [ ! -L "$first" ]
 }
 if is_new_sample "$@"; then set -- "$1" --format-if-new; fi
+# An old Node refuses the flag. Without it, the program names the supported versions.
+node --disable-sigusr1 --version >/dev/null 2>&1 || exec node "$bin/odradek.mjs"
 set -- node --disable-sigusr1 "$bin/odradek.mjs" server start "$@"
 [ -n "$daemon" ] || exec "$@"
 node "$bin/build/ensure-built.mjs" || exit 1

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -8,6 +8,7 @@ import { type CommandResult, runCommand } from '../../support/processes/run-comm
 
 /* The real versions of Node at the edges of `engines`, and those that Linux distributions have. */
 
+const { scripts } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
 const REQUIRE = `node --eval "require('./bin/create-cluster.cjs').createCluster({ brokers: 1 }).then(c => c.close())"`;
 const IMPORT = `node --input-type=module --eval "import { createCluster } from './bin/create-cluster.mjs'"`;
 
@@ -29,6 +30,9 @@ test.each(['12.22.12', '18.20.4', '22.12.0', '24.24.0', '26.7.0'])(
       'bin/kafka-topics.sh --help',
       'bin/kafka-server-start.sh missing.properties',
       'bin/kafka-server-start.sh -daemon missing.properties',
+      // The installed npm does not run on these versions.
+      `${scripts.prestart} && ${scripts.start}`,
+      `${scripts.precluster} && ${scripts.cluster}`,
     ]) {
       expect(await shell(command), command).toEqual({ exitCode: 1, stdout: '', stderr: line });
     }
