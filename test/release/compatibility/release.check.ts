@@ -63,9 +63,10 @@ test('the tarball has the addon for each platform, and the code only once', asyn
       ['arm64', 'x64'].map(processor => `package/src/native/build/${system}-${processor}.node`),
     ),
   );
+  // The command sets V8's flags before it loads the bundle.
   expect(
     files.filter(name => /^package\/(src\/(?!native\/)|dist\/(broker\/|common\/|.*\.map$))/.test(name)),
-  ).toEqual([]);
+  ).toEqual(['package/dist/common/runtime/node/platform/tuning.js']);
 });
 
 test('Yarn 1 installs the tarball, and compiles no codec', { timeout: 600_000 }, async () => {
