@@ -172,8 +172,6 @@ export interface Paging {
    * is reading may count already.
    */
   cachedBytes(file: DiskFile, position: number, length: number): number;
-  /** The time of the last change of the file, by any program. Throws {@link DiskError}. */
-  changedMs(file: DiskFile): number;
   /** Reads the range into the page cache, and after {@link stopReadAhead} nothing beyond it. Never rejects. */
   load(file: DiskFile, position: number, length: number): Promise<void>;
   /**

@@ -6,7 +6,6 @@ import { BEHIND, DEFERRING, type DiskState, FAST, SLOW } from './disk-state.ts';
 import { DiskStopwatch } from './disk-stopwatch.ts';
 import { FairSlots, type WorkKind } from './fair-slots.ts';
 import { ReadAllowance } from './read-allowance.ts';
-import { RecentChecks } from './recent-checks.ts';
 
 /** A write on the event loop that takes this long, in ms, marks the disk as slow. */
 const SLOW_WRITE_MS = 20;
@@ -34,7 +33,6 @@ export class DirectoryLane {
   readonly changes: DeferredChanges;
   readonly readAllowance: ReadAllowance;
   readonly bulk: BulkQueue;
-  readonly checks: RecentChecks;
   /** The bytes of all writes that {@link writeNow} and {@link write} have finished. */
   writtenBytes = 0;
   private readonly clock: Clock;
@@ -64,7 +62,6 @@ export class DirectoryLane {
     this.changes = new DeferredChanges(logDir, operation => this.runChange(operation));
     this.readAllowance = new ReadAllowance(clock, timers);
     this.bulk = new BulkQueue(clock);
-    this.checks = new RecentChecks(clock);
     this.logDir = logDir;
     this.clock = clock;
     this.timers = timers;

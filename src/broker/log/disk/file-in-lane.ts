@@ -242,11 +242,10 @@ export class FileInLane implements DiskFile, CachedFile {
     target: Buffer | undefined,
     user = UNNAMED_USER,
   ): Promise<CheckedRun | undefined> | undefined {
-    const { descriptor, pacer } = this;
-    if (descriptor?.checkBatches === undefined) return undefined;
-    const check = () =>
-      this.readAside(user, search.position, search.length, async file => file.checkBatches?.(search, target));
-    return target === undefined && pacer !== undefined ? pacer.checkOnce(descriptor, search, check) : check();
+    if (this.descriptor?.checkBatches === undefined) return undefined;
+    return this.readAside(user, search.position, search.length, async file =>
+      file.checkBatches?.(search, target),
+    );
   }
 
   canSend(): boolean {
@@ -310,13 +309,11 @@ export class FileInLane implements DiskFile, CachedFile {
   }
 
   truncateSync(size: number): void {
-    this.lane.checks.forget(this, size, Infinity);
     const run = () => this.use(file => file.truncate(size));
     this.lane.change({ kind: 'truncate', path: this.path, run }, () => this.opened.truncateSync(size));
   }
 
   truncate(size: number): Promise<void> {
-    this.lane.checks.forget(this, size, Infinity);
     return this.inOrder(() => this.use(file => file.truncate(size)));
   }
 

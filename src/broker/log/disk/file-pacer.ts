@@ -1,4 +1,3 @@
-import type { BatchSearch, CheckedRun } from '../../../common/runtime/checked-run.ts';
 import type { DiskFile, Paging } from '../../../common/runtime/runtime.ts';
 import { BORDER_BYTES, type BulkTransfer, type BulkUser } from './bulk-queue.ts';
 import type { DirectoryLane } from './directory-lane.ts';
@@ -148,25 +147,6 @@ export class FilePacer {
     return this.loadRange(user, missing, readEnd, Math.min(end, readEnd + aheadBytes), step);
   }
 
-  /** Runs `check`, unless its result is known for bytes that have been in the page cache since. */
-  async checkOnce(
-    descriptor: DiskFile,
-    search: BatchSearch,
-    check: () => Promise<CheckedRun | undefined>,
-  ): Promise<CheckedRun | undefined> {
-    const { file, paging } = this;
-    const { checks } = this.lane;
-    const { position } = search;
-    const changedMs = paging.changedMs(descriptor);
-    const known = checks.find(file, changedMs, search);
-    if (known && paging.cachedBytes(descriptor, position, known.to - position) === known.to - position)
-      return known;
-    if (known) checks.forget(file, position, known.to);
-    const run = await check();
-    if (run !== undefined) checks.add(file, changedMs, search, run);
-    return run;
-  }
-
   /** The part of [`start`, `end`) from the first byte that is not in the page cache, up to the end of the file. */
   private uncachedPart(descriptor: DiskFile, start: number, end: number): [start: number, end: number] {
     const missing = start + this.paging.cachedBytes(descriptor, start, end - start);
@@ -210,7 +190,6 @@ export class FilePacer {
 
   private startLoad(user: VolumeUser, start: number, length: number): Load {
     const { file, lane, paging, loads } = this;
-    lane.checks.forget(file, start, start + length);
     const transfer = lane.runBulk(user, length, async () => {
       if (file.descriptorNow) await paging.load(file.descriptorNow, start, length);
       loads.splice(loads.indexOf(load), 1);

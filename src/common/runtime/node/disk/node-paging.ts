@@ -41,7 +41,6 @@ async function writeBack(file: DiskFile, position: number, length: number): Prom
 const NODE_PAGING: Paging = {
   stopReadAhead: file => pageCache.stopReadAhead(descriptorOf(file)),
   cachedBytes: (file, position, length) => pageCache.cachedBytes(descriptorOf(file), position, length),
-  changedMs: file => fs.fstatSync(descriptorOf(file)).ctimeMs,
   load,
   writeBack,
 };

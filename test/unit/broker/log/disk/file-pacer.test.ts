@@ -95,3 +95,18 @@ describe('a read', () => {
     expect(done.slice(2)).toEqual(['a', 'b', 'c']);
   });
 });
+
+test('each fetch of a cached range has its own check, since its pages may have been read anew', async () => {
+  const { oldFile, paging, drain } = volume();
+  const file = oldFile('a', 2 * MIB);
+  paging.cache(file.path, 0, 2 * MIB);
+  const stops = ['end', 'checksum'];
+  const checkBatches = async () => ({ stop: stops.shift(), from: 0, to: MIB, nextOffset: 100 });
+  Object.defineProperty(file.descriptorNow, 'checkBatches', { value: checkBatches });
+  const range = { position: 0, length: MIB, maxBytes: MIB, expected: 0, startOffset: 0, maxOffset: 100 };
+  for (const stop of [...stops]) {
+    const checking = file.checkBatches({ ...range, minOneBatch: true, epochs: [] }, undefined);
+    await drain();
+    expect(await checking).toMatchObject({ stop });
+  }
+});

@@ -27,10 +27,6 @@ export class ManualPaging implements Paging {
 
   stopReadAhead(): void {}
 
-  changedMs(): number {
-    return 0;
-  }
-
   cachedBytes({ path }: Pick<DiskFile, 'path'>, position: number, length: number): number {
     this.looks++;
     let page = Math.floor(position / PAGE_BYTES);
@@ -55,10 +51,6 @@ export class ManualPaging implements Paging {
     for (let page = Math.floor(position / PAGE_BYTES); page * PAGE_BYTES < position + length; page++)
       pages.add(page);
     return pages.size > size;
-  }
-
-  drop(path: string, position: number): void {
-    this.pages.get(path)?.delete(Math.floor(position / PAGE_BYTES));
   }
 
   /** Ends the transfers one by one, and returns them in the order of their start. */
