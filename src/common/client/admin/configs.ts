@@ -119,9 +119,7 @@ export async function describeConfigs(
     () => undefined,
   );
   const wanted = skipsRefused ? results.filter(({ errorCode }) => errorCode === Errors.NONE) : results;
-  for (const { resourceName, errorCode, errorMessage } of wanted) {
-    failOn(`describe the configuration of ${resourceName}`, { errorCode, errorMessage });
-  }
+  for (const result of wanted) failOn(`describe the configuration of ${ownerOf(result)}`, result);
   return new Map(wanted.map(({ resourceName, configs }) => [resourceName, configs]));
 }
 
@@ -245,6 +243,11 @@ export function endTopicRestore(
   });
 }
 
+/** The defaults of all brokers are a resource without a name. */
+function ownerOf({ resourceType, resourceName }: { resourceType: number; resourceName: string }): string {
+  return resourceType === ConfigType.broker && resourceName === '' ? 'all brokers' : resourceName;
+}
+
 async function alterOne(
   client: ClusterClient,
   what: string,
@@ -291,6 +294,6 @@ export async function tryAlterResources(
   return refusalsOf(
     responses,
     ({ resourceName }) => resourceName,
-    name => `change the configuration of ${name}`,
+    (_, response) => `change the configuration of ${ownerOf(response)}`,
   );
 }

@@ -8,14 +8,14 @@ export type Refusals<Key = string> = ReadonlyMap<Key, RefusedError>;
 export function refusalsOf<Entry extends Failure, Key>(
   entries: readonly Entry[],
   keyOf: (entry: Entry, index: number) => Key,
-  what: (key: Key) => string,
+  what: (key: Key, entry: Entry) => string,
 ): Refusals<Key> {
   const refusals = new Map<Key, RefusedError>();
   for (const [index, entry] of entries.entries()) {
     const { errorCode = Errors.NONE, errorMessage } = entry;
     if (errorCode === Errors.NONE) continue;
     const key = keyOf(entry, index);
-    refusals.set(key, new RefusedError(errorCode, what(key), errorMessage || undefined));
+    refusals.set(key, new RefusedError(errorCode, what(key, entry), errorMessage || undefined));
   }
   return refusals;
 }

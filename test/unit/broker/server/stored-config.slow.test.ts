@@ -112,7 +112,9 @@ describe('values that are stored for brokers', () => {
     );
     expect(JSON.stringify(node.logger.entries.map(({ fields }) => fields['to']))).not.toContain('123456789');
 
-    expect((await set(RETENTION.replace('secrets', 'other'))).stderr).toContain('allowed.paths leaves');
+    expect((await set(RETENTION.replace('secrets', 'other'))).stderr).toMatch(
+      /configuration of all brokers: .*allowed.paths leaves/s,
+    );
     const { stderr } = await set(RETENTION.replace('retention', 'bad'));
     expect(stderr).toContain('log.retention.ms');
     expect(stderr).not.toContain('hunter2');
