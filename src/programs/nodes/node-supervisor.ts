@@ -190,6 +190,8 @@ function startProcess(
       [NODES_VARIABLE]: String(sharers),
       ...context.environment,
       [SUPERVISED_VARIABLE]: '1',
+      // The command of the .deb and the .rpm takes no arguments for Node.
+      ODRADEK_HEAP_FLAGS: heapFlags(sharers).join(' '),
       // The node sees only a pipe, although its lines end up on a terminal.
       ...(hasColors ? { FORCE_COLOR: '1' } : {}),
     },
