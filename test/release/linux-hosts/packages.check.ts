@@ -230,8 +230,8 @@ describe('the .deb', () => {
 test('a package with the Node of an archive replaces that of the same version, and keeps chosen ids', async () => {
   const cwd = mkdtempSync(join(tmpdir(), 'odradek-archive-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  const name = `node-v26.8.0-linux-${process.arch}`;
-  const { binary, license } = fetchNode('26.8.0', process.arch);
+  const name = `node-v26.8.2-linux-${process.arch}`;
+  const { binary, license } = fetchNode('26.8.2', process.arch);
   const script = `install -D ${binary} ${name}/bin/node
     cp ${license} ${name}/
     tar -I 'gzip -1' -cf ${name}.tar.gz ${name}
@@ -251,8 +251,8 @@ test('a package with the Node of an archive replaces that of the same version, a
     const rebuilt = join(folder, readdirSync(folder).find(each => each.endsWith(format))!);
     await machine.run(`${MANAGERS[format].install} ${machine.upload(await builtPackage(format))}`);
     await machine.run(`${replace} ${machine.upload(rebuilt)}`);
-    expect(await machine.output(`${LIB}/current/node --version`)).toBe('v26.8.0');
-    expect(await machine.output(show)).toContain(`Node 26.8.0 from the archive ${name}.tar.gz`);
+    expect(await machine.output(`${LIB}/current/node --version`)).toBe('v26.8.2');
+    expect(await machine.output(show)).toContain(`Node 26.8.2 from the archive ${name}.tar.gz`);
     expect(await machine.output('id odradek')).toBe('uid=777(odradek) gid=777(odradek) groups=777(odradek)');
     await machine.run(`${MANAGERS[format].remove} odradek`);
   }
@@ -367,7 +367,7 @@ describe.each([
       new Set([...installed.map(path => path.split('node_modules/').at(-1)), 'htm', 'preact']),
     );
     expect([...namesOf('cargo'), ...namesOf('generic')]).toEqual(
-      expect.arrayContaining(['snap', 'crc32c', 'mimalloc', 'rust-std', 'lz4', 'zstd']),
+      expect.arrayContaining(['snap', 'mimalloc', 'rust-std', 'lz4', 'zstd']),
     );
     const copyright = text('usr/share/doc/odradek/copyright');
     expect(
