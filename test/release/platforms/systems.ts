@@ -7,8 +7,8 @@ import { runCommand } from '../../support/processes/run-command.ts';
 
 /* Node for other systems, as it can run on Debian 12 for x86-64. */
 
-/** The newest that the registries have for each system. PyPI lists the Nodes of a new line as candidates. */
-const NODE_VERSIONS = { arm64: '26.15.1', musl: '26.7.0rc0', windows: '26.15.0' };
+/** The newest that the registries have for each system. */
+const NODE_VERSIONS = { arm64: '26.15.1', musl: '26.15.1', windows: '26.15.0' };
 
 export interface System {
   /** The command that runs its Node. */
