@@ -91,7 +91,9 @@ export async function musl(): Promise<System> {
     await runIn(folder, 'sh', '-c', 'dpkg-deb -x musl_*.deb .');
     await runIn(folder, 'patchelf', '--set-interpreter', join(folder, 'usr/lib/ld-musl-x86_64.so.1'), node);
   });
-  return { node: [node], folder, npmFlags: ['--libc=musl'] };
+  // The package `snappy` would choose its addon by /usr/bin/ldd, which is that of glibc here.
+  const env = { NAPI_RS_NATIVE_LIBRARY_PATH: '@napi-rs/snappy-linux-x64-musl' };
+  return { node: [node], env, folder, npmFlags: ['--libc=musl'] };
 }
 
 /** Wine fails at TCP keep-alive, and at `fstat` of a standard stream that Linux has opened. */
