@@ -36,7 +36,7 @@ export async function restartWith(
   const { config } = loadKafkaConfig({
     file: undefined,
     overrides: Object.entries({
-      ...Object.fromEntries(given.map(name => [name, node.config.unchecked.text(name)])),
+      ...Object.fromEntries(given.map(name => [name, node.config.unchecked.text(name)!])),
       ...properties,
     }).flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const])),
     workingDirectory: '/',
