@@ -39,6 +39,8 @@ export async function takeStep<Result>(
     } else if (problem.code === 'unreachable' && attempt.mayPause) {
       await attempt.pause(problem);
       outcome = await orRefusal(takeAgain(step));
+      // A right that is missing now says nothing about the first request.
+      if (outcome instanceof KafkaError && problemOf(outcome).code === 'denied') throw unknownOutcome();
     } else {
       throw outcome;
     }

@@ -42,9 +42,17 @@ function inMs(key: string, value: string): string {
   return key.endsWith('.ms') && unit !== undefined ? String(BigInt(count!) * UNIT_MS[unit]!) : value;
 }
 
-/** `undefined` if the topic does not exist, or is hidden from the user. */
+/** `undefined` if the topic does not exist. A topic that is hidden from the user may exist, so that rejects. */
 async function topicIfAny(session: UserSession, name: string): Promise<TopicState | undefined> {
   const found = await orRefusal(topicNamed(session, name));
+  if (!(found instanceof KafkaError)) return found;
+  if (found.code !== Errors.UNKNOWN_TOPIC_OR_PARTITION) throw found;
+  return undefined;
+}
+
+/** `undefined` also if the cluster refuses to describe the topic: a user may create topics without seeing them. */
+async function topicIfShown(session: UserSession, name: string): Promise<TopicState | undefined> {
+  const found = await orRefusal(topicIfAny(session, name));
   if (!(found instanceof KafkaError)) return found;
   if (problemOf(found).code === 'unreachable') throw found;
   return undefined;
@@ -59,12 +67,12 @@ export async function createTopic(session: UserSession, request: NewTopic, attem
   const { client, suggest } = session;
   const { topic, partitions, replicationFactor } = request;
   const configs = new Map(request.configs?.map(({ name, value }) => [name, inMs(name, value)]));
-  const isNew = (await topicIfAny(session, topic)) === undefined;
+  const isNew = (await topicIfShown(session, topic)) === undefined;
   await takeStep(session, attempt, {
     run: () => createTopics(client, [{ name: topic, partitions, replicationFactor, configs }]),
     ...(isNew && { errorOfRepeat: Errors.TOPIC_ALREADY_EXISTS }),
     async isDone() {
-      const count = (await topicIfAny(session, topic))?.partitions.length;
+      const count = (await topicIfShown(session, topic))?.partitions.length;
       return isNew && count !== undefined && count === (partitions ?? count);
     },
   });

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
+import { Attempt } from '../../../../../src/programs/console/actions/attempt.ts';
+import { type Step, takeStep } from '../../../../../src/programs/console/actions/step.ts';
+
+const failing = (code: number) => () => Promise.reject(new KafkaError(code, 'cannot delete orders'));
+const denied = failing(Errors.TOPIC_AUTHORIZATION_FAILED);
+
+/** Takes a step whose first request gets no answer, and gives the outcome of the user's second try. */
+async function afterLostAnswer(step: Step): Promise<unknown> {
+  const attempt = new Attempt({ mayPause: true });
+  const runs = [failing(Errors.REQUEST_TIMED_OUT)];
+  const work = () => takeStep({} as never, attempt, { ...step, run: () => (runs.pop() ?? step.run)() });
+  await expect(attempt.answer(work)).rejects.toMatchObject({ problem: { unsettled: true } });
+  return await attempt.answer(work);
+}
+
+test('a change whose answer was lost is not repeated if the cluster shows it', async () => {
+  await expect(afterLostAnswer({ run: denied, isDone: async () => true })).resolves.toBeUndefined();
+});
+
+test.each([
+  ['look', { run: async () => 'again', isDone: denied, isRepeatable: true }],
+  ['repeat', { run: denied, isDone: async () => false, isRepeatable: true }],
+])(
+  'after a lost answer, a user who may no longer %s is told that the outcome is unknown',
+  async (_, step) => {
+    await expect(afterLostAnswer(step)).rejects.toThrow('The first attempt may have taken effect');
+  },
+);
