@@ -49,7 +49,8 @@ export const RELEASE = [
     ...checks({ paths: [`test/release/container/${file}.check.ts`] }),
   })),
   ...[
-    ['hosts', 'docs/operators/PRODUCTION.md and the runbooks', ['production', 'install', 'runbooks']],
+    ['production', 'docs/operators/PRODUCTION.md', ['production']],
+    ['hosts', 'the installation of a node, and the runbooks', ['install', 'runbooks']],
     [
       'first-year',
       'a year of changes to a cluster, and one machine that grows',

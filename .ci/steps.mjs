@@ -120,7 +120,7 @@ const FULL = [
     name: 'slow-tools',
     summary: 'the slow tests of the programs around the broker, of the simulator and of the manual',
     limitMinutes: 20,
-    shards: 2,
+    shards: 4,
     concerns: [
       ...PRODUCT,
       ...tests('unit/programs', 'unit/cluster', 'unit/bin', 'simulation', 'programs/registry'),
@@ -144,6 +144,8 @@ const FULL = [
     name: 'package',
     summary: 'the package, installed outside the checkout',
     limitMinutes: 15,
+    // It builds the project twice at the same time.
+    cores: 2,
     concerns: [...PROGRAMS, 'bin/', 'config/', 'src/native/', 'test/release/compatibility/package-install'],
     ...checks({ paths: ['test/release/compatibility/package-install'] }),
   },

@@ -86,7 +86,7 @@ test('no step may take more than 20 minutes', () => {
   expect(STEPS.filter(step => step.limitMinutes > 20)).toEqual([]);
 });
 
-test.each(['slow-tools', 'conformance'])('the parts of %s run one shard each', async name => {
+test.each(['mirror', 'conformance'])('the parts of %s run one shard each', async name => {
   expect(selected([name]).names).toEqual(['install', `${name}-1`, `${name}-2`]);
   expect(selected([`${name}-2`]).names).toEqual(['install', `${name}-2`]);
   const flags: unknown[] = [];

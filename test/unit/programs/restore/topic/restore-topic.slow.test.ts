@@ -141,6 +141,8 @@ beforeAll(async () => {
     `remote.log.storage.url=${store}`,
     `backup.key=${BACKUP_KEY}`,
     'backup.exclude.topics=cache',
+    // The tests share one backup, and each restore reads the manifests of all its rounds.
+    'backup.interval.ms=500',
     'log.retention.check.interval.ms=100',
     'log.initial.task.delay.ms=0',
   ]);
