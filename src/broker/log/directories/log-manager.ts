@@ -876,7 +876,8 @@ export class LogManager {
       await directory.writeCheckpoints();
       await directory.writeCleanShutdownMarker(brokerEpoch, this.registry.checkpointedIn(directory.path));
       if (!directory.hasStoppedCleanly) return;
-      for (const log of this.registry.allIn(directory.path)) log.completeness.removeToken();
+      const { answers } = this.runtime.turns;
+      await answers.each(this.registry.allIn(directory.path), log => log.completeness.removeToken());
       await removeJournalsIn(this.disk, directory.state);
     });
   }
