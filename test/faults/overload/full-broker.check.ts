@@ -28,6 +28,8 @@ const DATING_MIB = (OLD_TOPICS.length * PARTITION_COUNT * 5 * SEGMENTS * 4096) /
 const READ_BYTES = 16 * 1024;
 /** Longer than the period of the high watermarks' checkpoint. */
 const IDLE_MS = 6_000;
+/** They list and read all files of a topic, so they count as work on the whole broker. */
+const SEARCHES = ['FindKey'];
 
 interface Costs {
   readonly ofRequests: Map<string, LoadFigures>;
@@ -134,7 +136,7 @@ async function costsAt(scale: number): Promise<Costs> {
         ...values?.(cluster),
         ...middle[label],
       });
-      await measure('ofRequests', label, async () => {
+      await measure(SEARCHES.includes(label) ? 'ofWholeBroker' : 'ofRequests', label, async () => {
         const answer = await node.ask(api, body, isOfController ? node.controller : node.admin);
         const expected = [...errors, ERRORS_AFTER_RESTART[label]];
         expect

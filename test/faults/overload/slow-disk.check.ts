@@ -41,58 +41,70 @@ async function produce(producer: Producer, logDir: string, bytes: number) {
   return { records, longestMs };
 }
 
-test('a log directory on ext4 that takes 20 KB/s holds up neither the event loop nor the other directory', async () => {
-  // The hooks run in reverse order.
-  const folder = temporaryFolder('slow-disk');
-  onTestFinished(folder.remove);
-  const device = new SlowDevice(folder.path);
-  onTestFinished(() => device.remove());
-  await device.create();
-  const [fastDir, slowDir] = [join(folder.path, 'fast'), join(device.mountPoint, 'slow')];
-  const watch = await LoopWatch.start('slow-disk', {
-    dataDirectory: fastDir,
-    properties: { 'log.dirs': `${fastDir},${slowDir}`, 'log.segment.bytes': String(SEGMENT_BYTES) },
-  });
-  onTestFinished(() => watch.dispose());
-  device.add(watch.broker.pid);
+test.for([
+  // The first answer waits for the slow disk until the load ends.
+  { durability: 'fsync', leastBytes: SLOW_RECORD_BYTES },
+  // Segments roll.
+  { durability: 'page-cache', leastBytes: SEGMENT_BYTES + 1 },
+])(
+  'with $durability, a log directory at 20 KB/s holds up neither the event loop nor the other one',
+  async ({ durability, leastBytes }) => {
+    // The hooks run in reverse order.
+    const folder = temporaryFolder('slow-disk');
+    onTestFinished(folder.remove);
+    const device = new SlowDevice(folder.path);
+    onTestFinished(() => device.remove());
+    await device.create();
+    const [fastDir, slowDir] = [join(folder.path, 'fast'), join(device.mountPoint, 'slow')];
+    const watch = await LoopWatch.start('slow-disk', {
+      dataDirectory: fastDir,
+      properties: {
+        'log.dirs': `${fastDir},${slowDir}`,
+        'log.segment.bytes': String(SEGMENT_BYTES),
+        'log.durability': durability,
+      },
+    });
+    onTestFinished(() => watch.dispose());
+    device.add(watch.broker.pid);
 
-  const kafka = new Kafka({
-    brokers: [watch.broker.bootstrap],
-    logLevel: logLevel.NOTHING,
-    requestTimeout: 120_000,
-    retry: { retries: 0 },
-  });
-  const admin = kafka.admin();
-  const [toFast, toSlow] = [0, 1].map(() =>
-    kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner }),
-  );
-  onTestFinished(async () => {
-    device.throttle(undefined);
-    await Promise.all([admin, toFast!, toSlow!].map(client => client.disconnect()));
-  });
-  await Promise.all([admin, toFast!, toSlow!].map(client => client.connect()));
-  await createTopicsWithLeaders(admin, [{ topic: TOPIC, numPartitions: PARTITIONS }]);
-  await expect.poll(() => partitionsIn(slowDir).length).toBe(PARTITIONS / 2);
+    const kafka = new Kafka({
+      brokers: [watch.broker.bootstrap],
+      logLevel: logLevel.NOTHING,
+      requestTimeout: 120_000,
+      retry: { retries: 0 },
+    });
+    const admin = kafka.admin();
+    const [toFast, toSlow] = [0, 1].map(() =>
+      kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner }),
+    );
+    onTestFinished(async () => {
+      device.throttle(undefined);
+      await Promise.all([admin, toFast!, toSlow!].map(client => client.disconnect()));
+    });
+    await Promise.all([admin, toFast!, toSlow!].map(client => client.connect()));
+    await createTopicsWithLeaders(admin, [{ topic: TOPIC, numPartitions: PARTITIONS }]);
+    await expect.poll(() => partitionsIn(slowDir).length).toBe(PARTITIONS / 2);
 
-  device.throttle(BYTES_PER_SECOND);
-  const loads: ReturnType<typeof produce>[] = [];
-  const { longestStallMs } = await watch.measure(async () => {
-    loads.push(produce(toFast!, fastDir, 100), produce(toSlow!, slowDir, SLOW_RECORD_BYTES));
-    await sleep(LOAD_MS);
-    device.throttle(undefined);
-    await Promise.all(loads);
-  });
-  const [fast, slow] = await Promise.all(loads);
-  expect(slow!.records * SLOW_RECORD_BYTES, 'segments have rolled').toBeGreaterThan(SEGMENT_BYTES);
-  expect(longestStallMs).toBeLessThan(TURN_MAX_MS);
-  expect(fast!.longestMs).toBeLessThan(ANSWER_MAX_MS);
+    device.throttle(BYTES_PER_SECOND);
+    const loads: ReturnType<typeof produce>[] = [];
+    const { longestStallMs } = await watch.measure(async () => {
+      loads.push(produce(toFast!, fastDir, 100), produce(toSlow!, slowDir, SLOW_RECORD_BYTES));
+      await sleep(LOAD_MS);
+      device.throttle(undefined);
+      await Promise.all(loads);
+    });
+    const [fast, slow] = await Promise.all(loads);
+    expect(slow!.records * SLOW_RECORD_BYTES).toBeGreaterThanOrEqual(leastBytes);
+    expect(longestStallMs).toBeLessThan(TURN_MAX_MS);
+    expect(fast!.longestMs).toBeLessThan(ANSWER_MAX_MS);
 
-  await watch.broker.stop();
-  await watch.broker.start();
-  const reader = kafka.admin();
-  onTestFinished(() => reader.disconnect());
-  await reader.connect();
-  const ends = await reader.fetchTopicOffsets(TOPIC);
-  const slowEnds = ends.filter(({ partition }) => partitionsIn(slowDir).includes(partition));
-  expect(slowEnds.map(({ high }) => Number(high))).toEqual(Array(PARTITIONS / 2).fill(slow!.records));
-});
+    await watch.broker.stop();
+    await watch.broker.start();
+    const reader = kafka.admin();
+    onTestFinished(() => reader.disconnect());
+    await reader.connect();
+    const ends = await reader.fetchTopicOffsets(TOPIC);
+    const slowEnds = ends.filter(({ partition }) => partitionsIn(slowDir).includes(partition));
+    expect(slowEnds.map(({ high }) => Number(high))).toEqual(Array(PARTITIONS / 2).fill(slow!.records));
+  },
+);
