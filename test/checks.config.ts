@@ -13,6 +13,7 @@ const ALONE = [
   'test/release/{container,platforms}/**/*.check.ts',
   'test/interop/clients/{bank,delayed-topic,keyed-history,many-partitions,quotas}.check.ts',
   'test/interop/kafka-comparison/{broker-restart,crash,mixed-cluster,quota-tools}.check.ts',
+  'test/interop/tiered-storage/restore.check.ts',
   'test/release/compatibility/rolling-upgrade.check.ts',
 ];
 
