@@ -1,5 +1,5 @@
 import { KafkaError } from '../../../common/protocol/errors.ts';
-import { ifGiven, orRefusal, ProblemError, problemOf } from '../problem.ts';
+import { orRefusal, ProblemError, problemOf } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import type { Attempt } from './attempt.ts';
 
@@ -34,16 +34,18 @@ export async function takeStep<Result>(
     const problem = problemOf(outcome);
     if (outcome.code === step.errorOfRepeat) {
       await session.afterChange();
-      if ((await ifGiven(step.isDone!())) === false) throw outcome;
-      outcome = undefined;
+      const isDone: boolean | KafkaError = await orRefusal(step.isDone!());
+      if (isDone === false) throw outcome;
+      attempt.mayHaveEffect = true;
+      outcome = isDone === true ? undefined : isDone;
     } else if (problem.code === 'unreachable' && attempt.mayPause) {
       await attempt.pause(problem);
       outcome = await orRefusal(takeAgain(step));
-      // A right that is missing now says nothing about the first request.
-      if (outcome instanceof KafkaError && problemOf(outcome).code === 'denied') throw unknownOutcome();
     } else {
       throw outcome;
     }
+    // A right that is missing now says nothing about the first request.
+    if (outcome instanceof KafkaError && problemOf(outcome).code === 'denied') throw unknownOutcome();
   }
   attempt.mayHaveEffect = true;
   return outcome;
