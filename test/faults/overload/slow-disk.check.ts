@@ -43,12 +43,12 @@ async function produce(producer: Producer, logDir: string, bytes: number) {
 
 test.for([
   // The first answer waits for the slow disk until the load ends.
-  { durability: 'fsync', leastBytes: SLOW_RECORD_BYTES },
-  // Segments roll.
-  { durability: 'page-cache', leastBytes: SEGMENT_BYTES + 1 },
+  { durability: 'fsync', waits: true },
+  // The load goes on, and segments roll.
+  { durability: 'page-cache', waits: false },
 ])(
   'with $durability, a log directory at 20 KB/s holds up neither the event loop nor the other one',
-  async ({ durability, leastBytes }) => {
+  async ({ durability, waits }) => {
     // The hooks run in reverse order.
     const folder = temporaryFolder('slow-disk');
     onTestFinished(folder.remove);
@@ -94,7 +94,8 @@ test.for([
       await Promise.all(loads);
     });
     const [fast, slow] = await Promise.all(loads);
-    expect(slow!.records * SLOW_RECORD_BYTES).toBeGreaterThanOrEqual(leastBytes);
+    if (waits) expect(slow!.longestMs).toBeGreaterThan(ANSWER_MAX_MS);
+    else expect(slow!.records * SLOW_RECORD_BYTES).toBeGreaterThan(SEGMENT_BYTES);
     expect(longestStallMs).toBeLessThan(TURN_MAX_MS);
     expect(fast!.longestMs).toBeLessThan(ANSWER_MAX_MS);
 
