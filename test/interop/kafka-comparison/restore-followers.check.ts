@@ -77,9 +77,9 @@ test('Apache Kafka and the last release follow a restored log, but the command r
   );
   expect(read.sort()).toEqual(['0:1', '0:9', '1:1', '1:9']);
 
-  await expect(checkBrokers(client, 'orders')).rejects.toThrow('Migrate or stop that broker');
+  await expect(checkBrokers(client, 'orders')).rejects.toThrow(
+    new RegExp(`:${cluster.node(2).process.port} runs Apache Kafka.*Migrate or stop that broker`),
+  );
   await cluster.node(2).process.stop();
-  await expect(checkBrokers(client, 'orders')).rejects.toThrow(`:${cluster.node(3).process.port} runs`);
-  await cluster.node(3).process.stop();
   await checkBrokers(client, 'orders');
 });
