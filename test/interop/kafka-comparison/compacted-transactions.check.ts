@@ -109,7 +109,6 @@ async function afterwards(run: Run): Promise<void> {
   await side.end('s', true);
   await side.end('t', false);
   await side.segment();
-  await side.passHorizon();
   await side.compact();
   await stage(run, 'all transactions ended');
 
@@ -117,7 +116,6 @@ async function afterwards(run: Run): Promise<void> {
   await side.write('p', { a: 'p4', h: 'p4' });
   await side.end('p', true);
   await side.segment();
-  await side.passHorizon();
   await side.compact();
   await stage(run, 'past the delete horizon');
 
@@ -127,7 +125,6 @@ async function afterwards(run: Run): Promise<void> {
   await side.write('z', { k: 'z3' });
   await side.end('z', true);
   await side.segment();
-  await side.passHorizon();
   await side.compact();
   await stage(run, 'superseded');
   await side.add('p');
@@ -135,18 +132,15 @@ async function afterwards(run: Run): Promise<void> {
   await side.end('p', false);
   await side.plain({ k: '3' });
   await side.segment();
-  await side.passHorizon();
   await side.compact();
   await stage(run, 'superseded and past the horizon');
   await side.segment();
-  await side.passHorizon();
   await side.compact();
   await stage(run, 'settled');
 
   // Those that ended with a marker; the times of the records of the others are still to come.
   await side.expire(1, ['p', 'q', 'r', 's', 't', 'z']);
   await side.segment();
-  await side.passHorizon();
   await side.compact();
   await stage(run, 'producers forgotten');
   await side.expire(86_400_000, []);
@@ -171,10 +165,8 @@ async function onTheOtherDirectory(run: Run): Promise<void> {
   await side.segment();
   await side.compact();
   await stage(run, 'compacted by the other broker');
-  await side.passHorizon();
   await side.segment();
   await side.compact();
-  await side.passHorizon();
   await side.segment();
   await side.compact();
   await stage(run, 'compacted further by the other broker');

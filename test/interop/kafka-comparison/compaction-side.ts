@@ -14,13 +14,14 @@ import { type DumpedBatch, dumpSegments, segmentBase } from './dumped-log.ts';
 import { BATCH_TIME, batch, type RawRecord } from '../../support/wire/raw-batch.ts';
 import { WireProducer, type WireProducerOptions } from '../../support/wire/wire-producer.ts';
 
+/** Longer than it takes to compact the topic and to switch its compaction off again. */
+const SHORT_HORIZON_MS = 5_000;
+
 /** Two topics with one history: what is to be deleted later goes with the next pass, or not for a day. */
-export const COMPACTED_TOPICS = { short: '200', long: '86400000' } as const;
+export const COMPACTED_TOPICS = { short: `${SHORT_HORIZON_MS}`, long: '86400000' } as const;
 export type CompactedTopic = keyof typeof COMPACTED_TOPICS;
 const TOPICS = Object.keys(COMPACTED_TOPICS) as CompactedTopic[];
 
-/** Longer than the delete horizon of `short`. */
-const HORIZON_MS = 300;
 const PATIENCE_MS = 90_000;
 const PATIENCE = { timeout: PATIENCE_MS, interval: 50 };
 /** By the records' time; the next segment's is twice as much later, so that brokers roll where the history says. */
@@ -28,9 +29,6 @@ const SEGMENT_MS = 3_600_000;
 const TOPIC_RESOURCE = 2;
 const BROKER_RESOURCE = 4;
 const SET = 0;
-/** Nothing is dirtier than this; anything is dirtier than the other. */
-const NEVER = '1';
-const ALWAYS = '0';
 
 /** A batch in a form that two brokers' can be compared in. */
 type ComparableBatch = Omit<DumpedBatch, 'producerId' | 'deleteHorizonMs' | 'maxTimestamp'> & {
@@ -63,6 +61,7 @@ export class CompactionSide {
   private readonly producers = new Map<string, WireProducer>();
   private readonly names = new Map<string, string>();
   private segments = 0;
+  private horizonsOver = Promise.resolve();
 
   /** `copies` is a folder of this side alone. */
   constructor(broker: BrokerProcess, copies: string) {
@@ -73,9 +72,10 @@ export class CompactionSide {
   async createTopics(): Promise<void> {
     for (const topic of TOPICS) {
       await createTopic(this.broker.bootstrap, topic, 1, {
-        'cleanup.policy': 'compact',
+        'cleanup.policy': 'delete',
+        'retention.ms': '-1',
         'segment.ms': `${SEGMENT_MS}`,
-        'min.cleanable.dirty.ratio': NEVER,
+        'min.cleanable.dirty.ratio': '0',
         'delete.retention.ms': COMPACTED_TOPICS[topic],
         'file.delete.delay.ms': '100',
         'message.timestamp.after.max.ms': `${1_000 * SEGMENT_MS}`,
@@ -166,24 +166,25 @@ export class CompactionSide {
     return this.plain({ [`segment-${this.segments}`]: 'begins' });
   }
 
-  /** Compacts what is dirty below `end`, the base of a segment; by default all but the active segment. */
+  /**
+   * Waits until the delete horizons of the topic `short` are over, and compacts once what is dirty below `end`, the base
+   * of a segment; by default all but the active segment. Compaction is off at all other times, because Odradek gives
+   * expired tombstones a cleaning of their own, and Apache Kafka does not.
+   */
   async compact(end?: number): Promise<void> {
-    await this.configure(TOPICS.map(topic => [TOPIC_RESOURCE, topic, 'min.cleanable.dirty.ratio', ALWAYS]));
+    await this.horizonsOver;
     for (const topic of TOPICS) {
       const { dataDirectory } = this.broker;
       const wanted = end ?? activeSegmentStart(dataDirectory, topic, 0);
+      await this.configure([[TOPIC_RESOURCE, topic, 'cleanup.policy', 'compact']]);
       await until(
         `${this.broker.name} compacts ${topic} up to ${wanted}`,
         () => cleanedUpTo(dataDirectory, topic, 0) === wanted,
         PATIENCE,
       );
+      await this.configure([[TOPIC_RESOURCE, topic, 'cleanup.policy', 'delete']]);
     }
-    await this.configure(TOPICS.map(topic => [TOPIC_RESOURCE, topic, 'min.cleanable.dirty.ratio', NEVER]));
-  }
-
-  /** Waits until the delete horizons of the topic `short` are over. */
-  async passHorizon(): Promise<void> {
-    await sleep(HORIZON_MS);
+    this.horizonsOver = sleep(SHORT_HORIZON_MS);
   }
 
   /** Has the broker forget producers that have not written for `ms`, and waits until `names` are forgotten. */
