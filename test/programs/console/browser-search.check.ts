@@ -133,9 +133,10 @@ describe('a search', () => {
   });
 
   test('is exported as CSV in which formulas are text, and other values are unchanged', async () => {
-    const plain = ['a;-5', 'list:\n- one\n+ two\r\n= three', 'a\t@b', '\nline', 'say "x"; =y', '-5'];
+    const plain = ['a;-5', 'list:\n- one\n+ two\r\nthree', 'a\t@b', '\nline', 'say "x"; y', '-5'];
     const formulas = ['=1+1', '@SUM(A1)', '\n-2+3;-4'];
-    await filled('cells', [...plain, ...formulas]);
+    // Some spreadsheets begin a cell behind a semicolon or a line end.
+    await filled('cells', [...plain, ...formulas, 'say "x"; =y\r\n= three']);
     await tab.go('/topic', { name: 'cells', order: 'oldest' });
     await tab.button('Export').click();
     const program = `import csv, json
@@ -143,7 +144,11 @@ print(json.dumps([row["value"] for row in csv.DictReader(open(0, encoding="utf-8
     const { stdout } = await runCommand('python3', ['-c', program], {
       input: `${await tab.downloaded('CSV')}`,
     });
-    expect(JSON.parse(stdout)).toEqual([...plain, ...formulas.map(formula => `'${formula}`)]);
+    expect(JSON.parse(stdout)).toEqual([
+      ...plain,
+      ...formulas.map(formula => `'${formula}`),
+      `say "x"; '=y\r\n'= three`,
+    ]);
   });
 });
 
