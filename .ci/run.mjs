@@ -31,7 +31,7 @@ function usage() {
   return [
     '.ci/run               the gate',
     '.ci/run wide          the checks of each suite that find the most, in at most 45 minutes; without the gate',
-    '.ci/run all           the gate and the full checks, in two hours; resumes an earlier run on this commit',
+    '.ci/run all           the gate and the full checks, in two hours or more; resumes an earlier run on this commit',
     '.ci/run release       containers, packages, other platforms, and long stories on machines',
     '.ci/run search [N]    the steps that draw cases, with fresh seeds; none starts after N minutes, by default 60',
     '.ci/run changed REV   the steps that concern the files changed since a revision',
